@@ -7,19 +7,23 @@ tripod_library(operations COLD
     apps/pauses.cpp
     apps/snapshot_reader.cpp
     cluster/address.cpp
+    cluster/address_plan.cpp
     cluster/certs.cpp
     cluster/console.cpp
+    cluster/drain.cpp
     cluster/image_send.cpp
+    cluster/keys_plan.cpp
     cluster/local_ca.cpp
     cluster/membership.cpp
+    cluster/membership_plan.cpp
     cluster/move.cpp
     cluster/power.cpp
+    cluster/power_plan.cpp
     cluster/recover.cpp
     cluster/recovery_plan.cpp
     cluster/rotation.cpp
     cluster/secrets.cpp
     cluster/tokens.cpp
-    cluster/uncordon.cpp
     cluster/workers.cpp
     deploy/deploy.cpp
     provisioning/init.cpp

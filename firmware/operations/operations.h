@@ -32,23 +32,22 @@ Command config_apply(Context* context, protocol::ApplyConfig request);
 Command console_enable(Context* context, protocol::EnableConsole request);
 Command console_disable(Context* context, protocol::DisableConsole request);
 
-// power.cpp
-/// Does nothing for a board that is not ready, or is no node.
+// drain.cpp
+/// Does nothing for a board that is not ready, or is no node. The cordon is pending work.
 Task<Result<>> drain(Context* context, const Cluster* cluster, Board board, Drain mode);
 /// Undoes drain(), unless somebody else has cordoned the node.
 Task<Result<>> uncordon(Context* context, Board board, Drain mode);
-/// Fails, and undoes drain(), if the board is left with the only current copy of a volume.
-Task<Result<>> check_copies_after_drain(Context* context, Board board, Drain mode,
-                                        Overrides overrides);
+Command board_uncordon(Context* context, protocol::UncordonBoard request);
+
+// power.cpp
+/// Fails if the board is left with the only current copy of a volume.
+Task<Result<>> check_copies_after_drain(Context* context, std::string board, Overrides overrides);
 /// Drains it, and returns it once it is back.
 Task<Result<Board>> restart_board(Context* context, Board board, management::PowerAction action,
                                   Drain mode, Overrides overrides);
 Command reboot(Context* context, protocol::Reboot request);
 Command shutdown(Context* context, protocol::Shutdown request);
 Command board_reset(Context* context, protocol::ResetBoard request);
-
-// uncordon.cpp
-Command board_uncordon(Context* context, protocol::UncordonBoard request);
 
 // adopt.cpp
 Command discover(Context* context, protocol::Discover request);

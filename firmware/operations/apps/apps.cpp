@@ -2,7 +2,6 @@
 
 #include "firmware/apps/assess.h"
 #include "firmware/apps/model/workloads.h"
-#include "firmware/claims/objects/object_api.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/operations/apps/app_table.h"
 #include "firmware/operations/apps/snapshot_reader.h"
@@ -39,31 +38,30 @@ Result<apps::App> choose_app(std::vector<apps::App> all, const std::string& want
                 join(names, " or "));
 }
 
-/// An application of another kind has the annotation on its pods.
-std::vector<std::string> annotated_paths(const apps::Snapshot& snapshot, const apps::App& app) {
-  for (const kube::Resource& resource : apps::workload_resources) {
-    if (resource.kind == app.kind && snapshot.find(resource, app.name_space, app.name))
-      return {kube::path_of(resource, app.name_space, app.name, {})};
-  }
-  std::vector<std::string> paths;
-  paths.reserve(app.pods.size());
-  for (const apps::PodSummary& pod : app.pods)
-    paths.push_back(kube::path_of(kube::resources::pods, app.name_space, pod.name, {}));
-  return paths;
-}
-
 /// An empty `risk` removes the annotation.
-Task<Result<>> annotate_risk(objects::ObjectApi* api, std::vector<std::string> paths,
-                             std::string risk) {
-  const auto change = [&](json::Value& object) {
+Task<Result<>> annotate_risk(Session session, kube::Resource resource, std::string name_space,
+                             std::string name, std::string risk) {
+  const auto edit = [&](json::Value& object) -> Result<> {
     json::erase(object, {"metadata", "annotations", apps::accept_annotation});
     if (!risk.empty()) kube::set_annotation(object, apps::accept_annotation, risk);
+    return {};
   };
-  for (const std::string& path : paths) {
-    const json::Value stored = CO_TRY(co_await api->update(path, change));
-    if (kube::annotation(stored, apps::accept_annotation) != risk)
-      co_return refuse("an admission webhook has undone the change");
+  const json::Value stored = CO_TRY(co_await modify_object(session.client(Retry::until_timeout),
+                                                           resource, name_space, name, edit));
+  if (kube::annotation(stored, apps::accept_annotation) != risk)
+    co_return refuse("an admission webhook has undone the change");
+  co_return Result<>{};
+}
+
+/// An application of another kind has the annotation on its pods.
+Task<Result<>> annotate_app(Session session, const apps::Snapshot* snapshot, apps::App app,
+                            std::string risk) {
+  for (const kube::Resource& resource : apps::workload_resources) {
+    if (resource.kind == app.kind && snapshot->find(resource, app.name_space, app.name))
+      co_return co_await annotate_risk(session, resource, app.name_space, app.name, risk);
   }
+  for (const apps::PodSummary& pod : app.pods)
+    CO_TRY(co_await annotate_risk(session, resources::pods, app.name_space, pod.name, risk));
   co_return Result<>{};
 }
 
@@ -79,7 +77,7 @@ Command show_apps(Context* context, protocol::ShowApps request) {
   co_await add_claim_folders(context, &cluster);
   const apps::Snapshot snapshot = CO_TRY(co_await read_app_snapshot(context, &cluster));
   if (request.name_space && !snapshot[kube::resources::namespaces].contains(*request.name_space))
-    co_return refuse("--namespace: there is no namespace \"{}\"", *request.name_space);
+    co_return refuse({.field = "namespace"}, "there is no namespace \"{}\"", *request.name_space);
   // The pods of all namespaces compete for room, so the filter comes last.
   std::vector<apps::App> all = co_await assess_apps(context, &snapshot);
   std::erase_if(all, [&](const apps::App& app) {
@@ -101,14 +99,10 @@ Command accept_risk(Context* context, protocol::AcceptRisk request) {
   std::vector<apps::App> all = co_await assess_apps(context, &snapshot);
   const apps::App app = CO_TRY(choose_app(std::move(all), request.app));
   const Session session = CO_TRY(cluster.api(*context));
-  objects::ObjectApi api(*context, session);
-  const Result<> done =
-      co_await annotate_risk(&api, annotated_paths(snapshot, app), risk ? request.verdict : "");
-  co_await api.close();
-  CO_TRY(done);
+  CO_TRY(co_await annotate_app(session, &snapshot, app, risk ? request.verdict : ""));
   const std::string name = printable(kube::make_key(app.name_space, app.name));
   if (!risk) co_return Output{std::format("No risk of {} is accepted any more.\n", name)};
-  if (app.verdict > *risk) context->warn(name + " has a worse risk, which is still shown.");
+  if (app.verdict > *risk) context->warn(name + " has a worse risk, which is still shown");
   co_return Output{std::format("The risk \"{}\" of {} is accepted.\n", request.verdict, name)};
 }
 

@@ -1,8 +1,8 @@
 #include "firmware/operations/apps/snapshot_reader.h"
 
-#include "firmware/admin/api/connection.h"
 #include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/backup/stored_backup.h"
+#include "firmware/kube/client/pager.h"
 #include "firmware/scheduler/configuration.h"
 #include "platform/async/sync.h"
 #include "platform/boards/replication/layout.h"
@@ -10,37 +10,25 @@
 namespace tripod::operations {
 namespace {
 
-constexpr int snapshot_page_objects = 20;  // so many of the largest objects fit into one response
+constexpr int snapshot_page_objects = 20;
 
-Task<Result<json::Value>> get_for_snapshot(Connection* api, std::string path,
-                                           bool only_metadata = false) {
-  http::RequestHead head = request_head("GET " + path);
-  if (only_metadata)
-    head.headers.add("accept", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1");
-  const http::Response response =
-      CO_TRY(co_await api->send(std::move(head), {}, std::chrono::seconds(20)));
-  co_return document_of(response);
-}
-
-Task<Result<>> list_into_snapshot(Connection* api, apps::Snapshot* snapshot) {
+Task<Result<>> list_into_snapshot(kube::Client client, apps::Snapshot* snapshot) {
   for (const kube::Resource& resource : apps::listed_resources()) {
-    std::string token;
-    do {
-      auto page = co_await get_for_snapshot(
-          api,
-          std::format("{}?limit={}&continue={}", kube::path_of(resource, {}, {}, {}),
-                      snapshot_page_objects, http::percent_encode(token)),
-          apps::needs_only_names(resource));
-      if (!page && page.error() == ErrorCode::not_found) break;  // its API group is turned off
-      if (!page) co_return wrap("listing " + resource.group_resource(), page.error());
-      for (json::Value& item : json::ensure_array(*page, {"items"}))
-        snapshot->add(resource, std::move(item));
-      token = text_at(*page, "metadata", "continue");
-    } while (!token.empty());
+    kube::ListOptions options;
+    options.limit = snapshot_page_objects;
+    options.metadata_only = apps::needs_only_names(resource);
+    kube::Pager pager(client, resource, "", options);
+    auto has_page = co_await pager.next();
+    for (; has_page.value_or(false); has_page = co_await pager.next()) {
+      for (json::Value& item : pager.items()) snapshot->add(resource, std::move(item));
+    }
+    // Its API group may be turned off.
+    if (!has_page && !has_page.error().is_not_found())
+      co_return wrap("listing " + resource.group_resource(), Error(has_page.error()));
   }
-  const auto names = co_await get_for_snapshot(
-      api, kube::path_of(kube::resources::config_maps, kube::local_hosts_namespace,
-                         kube::local_hosts_name, {}));
+  const auto names =
+      co_await client.get(resources::config_maps, std::string(kube::local_hosts_namespace),
+                          std::string(kube::local_hosts_name));
   if (names) snapshot->local_hosts = kube::LocalHostTable::from_config_map(*names);
   co_return Result<>{};
 }
@@ -90,7 +78,7 @@ std::string time_in_backup_name(std::string_view name) {
 }  // namespace
 
 Task<Result<apps::Snapshot>> read_app_snapshot(Context* context, const Cluster* cluster) {
-  const Session session = CO_TRY(explain({.reason = "No board is ready."}, cluster->api(*context)));
+  const Session session = CO_TRY(cluster->api(*context));
   apps::Snapshot snapshot;
   snapshot.facts = facts_of(*cluster);
   snapshot.now = context->world.clock.wall_now();
@@ -98,10 +86,7 @@ Task<Result<apps::Snapshot>> read_app_snapshot(Context* context, const Cluster* 
   for (const Board& board : cluster->boards)
     snapshot.spare_bytes[board.name] = room_for_copies(board);
   CO_TRY(co_await read_members_settings(context, cluster, &snapshot));
-  Connection api(session);
-  const Result<> listed = co_await list_into_snapshot(&api, &snapshot);
-  co_await api.close();
-  CO_TRY(listed);
+  CO_TRY(co_await list_into_snapshot(session.client(), &snapshot));
   co_return snapshot;
 }
 

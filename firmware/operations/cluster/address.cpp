@@ -6,12 +6,12 @@
 
 #include "firmware/admin/api/session.h"
 #include "firmware/admin/consoles/console_access.h"
-#include "firmware/controllers/addresses/address_pool.h"
 #include "firmware/kube/bootstrap/board_services.h"
 #include "firmware/kube/client/config/cluster_info.h"
+#include "firmware/operations/cluster/address_plan.h"
+#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
-#include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/network_plan.h"
 #include "platform/ini/schema.h"
@@ -26,7 +26,6 @@ using kube::board_services::shared_address;
 
 constexpr Duration patience = std::chrono::seconds(90);  // boards look at certificates every minute
 constexpr Duration pause = Milliseconds(500);
-constexpr int attempts_max = 5;
 constexpr unsigned private_mode = 0600;
 
 /// What a board says of the address.
@@ -49,8 +48,7 @@ std::vector<std::string> addresses_in(const json::Value& answer) {
 }
 
 Task<Result<Shared>> look(Session session) {
-  const auto answer = co_await ask(std::move(session), std::string(shared_address.method),
-                                   std::string(shared_address.path), {});
+  const auto answer = co_await call_service(std::move(session), shared_address);
   if (!answer && answer.error() == ErrorCode::not_found) {
     co_return fail(ErrorCode::unsupported,
                    "the board that answered has an older release: expected this one on all boards");
@@ -71,54 +69,39 @@ Task<Result<Shared>> look(Session session) {
 Task<Result<json::Value>> set(Session session, const std::vector<std::string>& addresses) {
   json::Array wanted;
   for (const std::string& address : addresses) wanted.emplace_back(json::String(address));
-  return ask(std::move(session), std::string(share_address.method), std::string(share_address.path),
-             json::Object{{"addresses", std::move(wanted)}});
+  return call_service(std::move(session), share_address,
+                      json::Object{{"addresses", std::move(wanted)}});
 }
 
 /// Until clients who come to the address, as `session` does, find every API server behind it.
-Task<Result<>> wait_for(Session session, std::string address) {
-  os::Clock& clock = session.caller.world.clock;
-  const MonotonicTime limit = clock.now() + patience;
-  std::string trouble;
-  do {
+Task<Result<>> wait_for(Context* context, Session session, std::string address) {
+  for (Wait wait(*context, patience, pause);;) {
     const auto shared = co_await look(session);
-    if (!shared) {
-      trouble = std::format("  {}\n", shared.error().message);
-    } else if (std::ranges::contains(shared->addresses, address)) {
-      trouble = shared->troubles;
-      if (trouble.empty()) co_return Result<>{};
-    }
-    CO_TRY(co_await async::sleep_for(clock, pause));
-  } while (clock.now() < limit);
-  co_return fail_with(
-      {.reason =
-           "Not all boards have taken the address yet. Try again once all of them are ready."},
-      {ErrorCode::unavailable,
-       std::format("not all boards have applied the address yet, so no kubeconfig was "
-                   "changed. Run the command again once this is fixed:\n{}",
-                   trouble)});
+    if (shared && shared->troubles.empty() && std::ranges::contains(shared->addresses, address))
+      co_return Result<>{};
+    const std::string trouble = shared ? shared->troubles : "  " + shared.error().message;
+    CO_TRY(co_await wait.or_fail(fail(ErrorCode::unavailable,
+                                      "not all boards have applied the address yet, so no "
+                                      "kubeconfig was changed. Try again once this is fixed:\n" +
+                                          trouble)));
+  }
 }
 
 // --- who names it ---
 
 /// Changes one text of a ConfigMap, if there is such a one.
-Task<Result<>> rewrite(Session session, std::string path, std::string key,
+Task<Result<>> rewrite(Session session, std::string name_space, std::string name, std::string key,
                        std::function<std::string(std::string_view)> edit) {
-  Error trouble;
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
-    auto found = co_await ask(session, "GET", path, {});
-    if (!found && found.error() == ErrorCode::not_found) co_return Result<>{};
-    if (!found) co_return wrap(path, found.error());
-    const std::string_view before = json::get_string(*found, "data", key);
-    std::string after = edit(before);
-    if (after == before) co_return Result<>{};
-    json::set(*found, {"data", key}, json::Value(json::String(after)));
-    auto written = co_await ask(session, "PUT", path, std::move(*found));
-    if (written) co_return Result<>{};
-    trouble = written.error();
-    if (trouble != ErrorCode::conflict) break;
-  }
-  co_return wrap(path, trouble);
+  const auto edit_text = [&](json::Value& map) -> Result<> {
+    const std::string before = text_at(map, "data", key);
+    if (const std::string after = edit(before); after != before)
+      json::set(map, {"data", key}, json::Value(after));
+    return {};
+  };
+  const auto stored =
+      co_await modify_object(session.client(), resources::config_maps, name_space, name, edit_text);
+  if (stored || stored.error() == ErrorCode::not_found) co_return Result<>{};
+  co_return wrap(name, stored.error());
 }
 
 /// `endpoint` "192.168.1.10:6443"; empty for none.
@@ -171,6 +154,14 @@ Task<Result<std::string>> tell_everybody(Context* context, Session session, bool
 
 // --- the commands ---
 
+void note_unfinished_address(Context& context, Remedy again) {
+  context.begin_work(
+      "address",
+      {"the virtual IP has changed, but workers and kubeconfigs may still name the old address",
+       {},
+       {std::move(again)}});
+}
+
 Task<Result<std::string>> show(Session session) {
   const Shared shared = CO_TRY(co_await look(std::move(session)));
   if (shared.addresses.empty()) co_return "no virtual IP is set\n";
@@ -179,12 +170,14 @@ Task<Result<std::string>> show(Session session) {
 }
 
 Task<Result<std::string>> share(Context* context, Session session,
-                                std::vector<std::string> addresses) {
-  const Shared before = CO_TRY(co_await look(session));
+                                std::vector<std::string> addresses, std::uint16_t port) {
   const json::Value accepted = CO_TRY(explain({.field = "IP"}, co_await set(session, addresses)));
+  note_unfinished_address(
+      *context,
+      remedy::ready_to_run(protocol::SetAddress{.addresses = addresses}, "finish the change"));
   const std::string first = addresses_in(accepted).front();
-  session.server = {.tls = true, .host = first, .port = before.port};
-  CO_TRY(co_await wait_for(session, first));
+  session.server = {.tls = true, .host = first, .port = port};
+  CO_TRY(co_await wait_for(context, session, first));
   co_return co_await tell_everybody(context, std::move(session), true);
 }
 
@@ -195,31 +188,27 @@ Task<Result<node::EtcdServer>> find_other(Session session, Shared shared) {
     for (const std::string& url : shared.servers) {
       session.server = CO_TRY(node::parse_api_url(url));
       if (balancer) session.server.port = shared.port;
-      if (co_await ask(session, "GET", "/version", {})) co_return session.server;
+      if (co_await answers_version(session)) co_return session.server;
     }
   }
   co_return fail(ErrorCode::unavailable, "no board answers at its own address");
 }
 
 /// Until no board that answers has an address any more.
-Task<Result<>> wait_removed(Session session, std::vector<std::string> servers) {
-  os::Clock& clock = session.caller.world.clock;
-  const MonotonicTime limit = clock.now() + patience;
+Task<Result<>> wait_removed(Context* context, Session session, std::vector<std::string> servers) {
+  Wait wait(*context, patience, pause);
   for (const std::string& url : servers) {
     session.server = CO_TRY(node::parse_api_url(url));
     for (auto seen = co_await look(session); seen && !seen->addresses.empty();
          seen = co_await look(session)) {
-      if (clock.now() >= limit)
-        co_return fail(ErrorCode::timeout,
-                       std::format("the address is removed, but {} still has it", url));
-      CO_TRY(co_await async::sleep_for(clock, pause));
+      CO_TRY(co_await wait.or_fail(fail(
+          ErrorCode::timeout, std::format("the address is removed, but {} still has it", url))));
     }
   }
   co_return Result<>{};
 }
 
-Task<Result<std::string>> give_up(Context* context, Session session) {
-  const Shared shared = CO_TRY(co_await look(session));
+Task<Result<std::string>> give_up(Context* context, Session session, Shared shared) {
   // A job may have been interrupted before it told everybody.
   if (shared.addresses.empty() && !context->checkpoint.is_on_board())
     co_return "no virtual IP is set\n";
@@ -228,52 +217,47 @@ Task<Result<std::string>> give_up(Context* context, Session session) {
     session.server = CO_TRY(co_await find_other(session, shared));
   }
   CO_TRY(co_await set(session, {}));
+  note_unfinished_address(*context,
+                          remedy::ready_to_run(protocol::RemoveAddress{}, "finish the change"));
   std::string told = CO_TRY(co_await tell_everybody(context, session, false));
-  CO_TRY(co_await wait_removed(std::move(session), shared.servers));
+  CO_TRY(co_await wait_removed(context, std::move(session), shared.servers));
   co_return told;
 }
 
-// --- on a board ---
-
 /// The servers check this, too, but by then the page has been sent to the address.
-Task<Result<>> check_new_address(Context* context, const Cluster* cluster, std::string text) {
-  const std::string host = text.substr(0, text.find('/'));
-  const auto ip = boards::parse_ip(host);
-  if (!ip) co_return refuse({.field = "IP"}, "Enter an IP address, for example 192.168.1.10.");
-  bool is_on_link = false;
-  for (const Board& board : cluster->boards) {
-    if (board.address == host)
-      co_return refuse({.field = "IP"}, "That is the address of {}. Choose an unused one.",
-                       board.name);
-    const auto pool = controllers::AddressPool::parse(board.status.load_balancer_pool);
-    if (const auto wanted = kube::parse_ip(host); pool && wanted && pool->contains(*wanted))
-      co_return refuse({.field = "IP"}, "That is one of the addresses for applications.");
-    for (const std::string& each : board.status.network.addresses) {
-      const auto network = boards::parse_prefix(each);
-      is_on_link = is_on_link || (network && boards::holds(*network, *ip));
-    }
+Task<Result<>> check_new_addresses(Context* context, Cluster cluster,
+                                   std::vector<std::string> hosts) {
+  if (cluster.boards.empty() && !context->admin.client_certificate_data.empty())
+    cluster = co_await survey(context, Browse::never);
+  for (const std::string& host : hosts) {
+    CO_TRY(check_new_virtual_ip(cluster, host));
+    // Every machine has all loopback addresses.
+    if (cluster.boards.empty() || boards::parse_ip(host)->is_loopback()) continue;
+    CO_TRY(explain({.field = "IP"}, co_await check_virtual_ip_free(context, host, cluster.boards)));
   }
-  if (!is_on_link) co_return refuse({.field = "IP"}, "Choose an address in the boards' network.");
-  if (ip->is_loopback()) co_return Result<>{};  // every machine has all of those
-  co_return explain({.field = "IP"},
-                    co_await check_virtual_ip_free(context, host, cluster->boards));
+  co_return Result<>{};
 }
 
-/// The page may lose its address, so it is asked, and told the next one.
-Task<Result<>> confirm_new_host(Context* context, std::string effect, std::string host) {
-  CO_TRY(co_await context->confirm_text(std::format(
-      "{} The console is then at {}, and you need a new kubeconfig.", effect, console_url(host))));
-  co_await context->console.announce_move(host, "");
+/// The page may lose its address, so a job asks, and names the next `host`. A command does not ask.
+Task<Result<>> begin_address_change(Context* context, Plan plan, std::string host) {
+  if (context->checkpoint.is_on_board() && !host.empty()) {
+    plan.notes.push_back(std::format("The console is then at {}, and you need a new kubeconfig.",
+                                     console_url(host)));
+    CO_TRY(co_await context->confirm(plan));
+    co_await context->console.announce_move(host, "");
+  } else {
+    context->announce(plan);
+  }
   co_return Result<>{};
 }
 
 /// A job asks a board directly: the old virtual IP may be what has stopped working.
-Task<Result<Session>> open_for_change(Context* context, Cluster* found) {
+Task<Result<Session>> open_for_change(Context* context, Cluster* found, bool dry_run) {
   if (!context->checkpoint.is_on_board()) co_return co_await open_server(context);
   context->begin_step("Checking the boards");
   context->console.expect_steps(2);
-  *found = CO_TRY(co_await lock_cluster(context));
-  co_return explain({.reason = "No board is ready."}, found->api(*context));
+  *found = CO_TRY(co_await find_or_lock_cluster(context, dry_run));
+  co_return found->api(*context);
 }
 
 /// `told`: for the command line.
@@ -286,11 +270,12 @@ Command finish_change(Context* context, Cluster with_workers, std::string told) 
   if (entry.status.console && !entry.status.console->password_id.empty())
     warn_unless_recorded(*context, co_await record_console_server(context));
   const std::string& server = context->admin.server;
-  co_return Output{
-      context->words(
-          redirected + told,
-          std::format("The cluster is at {} now. Download a new kubeconfig.", context->admin.host)),
-      json::Object{{"server", server}}};
+  // The kubeconfig of a job ends with it.
+  const std::string text =
+      context->checkpoint.is_on_board()
+          ? std::format("The cluster is at {} now. Download a new kubeconfig.", context->admin.host)
+          : redirected + told;
+  co_return Output{text, json::Object{{"server", server}}};
 }
 
 }  // namespace
@@ -298,10 +283,9 @@ Command finish_change(Context* context, Cluster with_workers, std::string told) 
 Task<Result<>> publish_server(Session session, std::string url, bool shared) {
   const std::string endpoint = shared ? url.substr(std::string_view("https://").size()) : "";
   CO_TRY(co_await rewrite(
-      session, "/api/v1/namespaces/kube-public/configmaps/cluster-info", "kubeconfig",
+      session, "kube-public", "cluster-info", "kubeconfig",
       [&](std::string_view) { return kube::cluster_kubeconfig(url, session.authority_pem); }));
-  CO_TRY(co_await rewrite(session, "/api/v1/namespaces/kube-system/configmaps/kubeadm-config",
-                          "ClusterConfiguration",
+  CO_TRY(co_await rewrite(session, "kube-system", "kubeadm-config", "ClusterConfiguration",
                           [&](std::string_view text) { return with_endpoint(text, endpoint); }));
   co_return url == session.url ? Result<>() : rename_server(session, url);
 }
@@ -312,20 +296,24 @@ Task<Result<>> announce(Context* context, const Cluster* cluster, const Site* si
   const auto listed = ini::split_list(site->virtual_ip);
   const json::Value wanted = json::Object{{"addresses", json::Array(listed.begin(), listed.end())}};
   if (!listed.empty()) {
-    CO_TRY(co_await retry(context, context->timeout, [&] {
-      return ask(session, "PUT", std::string(kube::board_services::share_address.path), wanted);
-    }));
+    CO_TRY(co_await retry(context, context->timeout,
+                          [&] { return call_service(session, share_address, wanted); }));
   }
   CO_TRY(co_await publish_server(session, site->server, !listed.empty()));
   const auto server = node::parse_endpoint(site->server);
   if (!server) co_return Result<>{};
   const Session entry = CO_TRY(context->session(server->host, server->port));
-  const auto reached = co_await retry(context, std::chrono::minutes(1),
-                                      [&] { return ask(entry, "GET", "/version", {}); });
-  if (!reached)
-    context->warn2(reached.error().message,
-                   std::format("The cluster does not answer at {} yet.", server->host));
+  for (Wait wait(*context, std::chrono::minutes(1)); !co_await answers_version(entry);) {
+    if (CO_TRY(co_await wait.next())) continue;
+    context->warn(std::format("the cluster does not answer at {} yet", server->host));
+    break;
+  }
   co_return Result<>{};
+}
+
+Task<bool> answers_version(Session session) {
+  kube::Client client = session.client();
+  co_return (co_await client.get_raw("/version")).has_value();
 }
 
 Result<> use_server(Context& context, const std::string& url) {
@@ -338,9 +326,8 @@ Result<> use_server(Context& context, const std::string& url) {
 
 void warn_unless_recorded(const Context& context, const Result<>& recorded) {
   if (recorded) return;
-  context.warn2(
-      "a console may hand out kubeconfigs with the old address: " + recorded.error().message,
-      "The console of one board may hand out kubeconfigs with the old address.");
+  context.warn("a console may hand out kubeconfigs with the old address: " +
+               recorded.error().message);
 }
 
 Command address_show(Context* context, protocol::ShowAddress) {
@@ -354,35 +341,45 @@ Command address_set(Context* context, protocol::SetAddress request) {
   if (addresses.empty())
     co_return refuse({.field = "IP"}, "expected an address, for example 192.168.1.10");
   Cluster found;
-  const Session session = CO_TRY(co_await open_for_change(context, &found));
+  const Session session = CO_TRY(co_await open_for_change(context, &found, request.dry_run));
   CO_TRY(need_authority(session));
-  const Cluster cluster = CO_TRY(co_await lock_for_workers(context, session));
-  if (context->checkpoint.is_on_board()) {
-    for (const std::string& each : addresses)
-      CO_TRY(co_await check_new_address(context, &found, each));
-    const std::string host = addresses[0].substr(0, addresses[0].find('/'));
-    CO_TRY(co_await confirm_new_host(
-        context, std::format("{} becomes the cluster's address. No other device may get it.", host),
-        host));
+  const Cluster cluster = CO_TRY(co_await lock_for_workers(context, session, request.dry_run));
+  std::vector<std::string> hosts;
+  hosts.reserve(addresses.size());
+  for (const std::string& each : addresses) hosts.push_back(each.substr(0, each.find('/')));
+  if (context->checkpoint.is_on_board() || request.dry_run)
+    CO_TRY(co_await check_new_addresses(context, found, hosts));
+  const Shared before = CO_TRY(co_await look(session));
+  const Plan plan = plan_virtual_ip_change(cluster, before.addresses, hosts);
+  if (request.dry_run) {
+    context->confirmed_id.clear();
+    co_return dry_run_output(plan);
   }
+  CO_TRY(co_await begin_address_change(context, plan, hosts[0]));
   context->begin_step("Changing the virtual IP");
-  const std::string told = CO_TRY(co_await share(context, session, addresses));
+  const std::string told = CO_TRY(co_await share(context, session, addresses, before.port));
   co_return co_await finish_change(context, cluster, told);
 }
 
-Command address_remove(Context* context, protocol::RemoveAddress) {
+Command address_remove(Context* context, protocol::RemoveAddress request) {
   Cluster found;
-  const Session session = CO_TRY(co_await open_for_change(context, &found));
+  const Session session = CO_TRY(co_await open_for_change(context, &found, request.dry_run));
   CO_TRY(need_authority(session));
-  const Cluster cluster = CO_TRY(co_await lock_for_workers(context, session));
-  for (const Board& board : found.boards) {
-    if (!context->checkpoint.is_own_run(board.status.run) || found.virtual_ip.empty()) continue;
-    CO_TRY(co_await confirm_new_host(
-        context, "Without a virtual IP, clients and workers depend on a single board.",
-        board.address));
+  const Cluster cluster = CO_TRY(co_await lock_for_workers(context, session, request.dry_run));
+  const Shared shared = CO_TRY(co_await look(session));
+  const Plan plan = plan_virtual_ip_change(cluster, shared.addresses, {});
+  if (request.dry_run) {
+    context->confirmed_id.clear();
+    co_return dry_run_output(plan);
   }
+  std::string next_host;
+  for (const Board& board : found.boards) {
+    if (context->checkpoint.is_own_run(board.status.run) && !found.virtual_ip.empty())
+      next_host = board.address;
+  }
+  CO_TRY(co_await begin_address_change(context, plan, next_host));
   context->begin_step("Removing the virtual IP");
-  const std::string told = CO_TRY(co_await give_up(context, session));
+  const std::string told = CO_TRY(co_await give_up(context, session, shared));
   co_return co_await finish_change(context, cluster, told);
 }
 

@@ -13,6 +13,8 @@ namespace tripod::operations {
 Task<Result<>> publish_server(Session session, std::string url, bool shared);
 /// Makes the shared address, cluster-info and the user's kubeconfig agree with `site`.
 Task<Result<>> announce(Context* context, const Cluster* cluster, const Site* site);
+/// Whether the session's API server answers.
+Task<bool> answers_version(Session session);
 /// Makes `url` the server of the context's login. No file changes.
 Result<> use_server(Context& context, const std::string& url);
 /// For the outcome of telling the consoles the new server. The change itself has succeeded.

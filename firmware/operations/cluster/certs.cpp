@@ -7,10 +7,11 @@
 #include "firmware/health/thresholds.h"
 #include "firmware/management/protocol.h"
 #include "firmware/node/provisioning/certificates.h"
+#include "firmware/operations/cluster/keys_plan.h"
+#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/provisioning/steps.h"
 #include "platform/base/text.h"
-#include "platform/boards/system/host.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations {
@@ -27,8 +28,11 @@ bool has_due_certificate(const Board& board, WallTime now) {
 /// them: release 0.2.0 left it behind when it rotated them with another kubeconfig.
 Result<Authorities> log_in_with_folder(Context& context) {
   auto authorities = local_authorities(context);
-  if (!authorities && boards::real_path(context.admin.server_file) ==
-                          boards::real_path(context.home() + "/admin.conf")) {
+  const auto real_path = [&](const std::string& path) {
+    return context.world.storage.real_path(path).value_or(path);
+  };
+  if (!authorities &&
+      real_path(context.admin.server_file) == real_path(context.home() + "/admin.conf")) {
     if (auto own = Authorities::read(context.world, context.home() + "/pki/")) {
       context.admin.certificate_authority_data = own->kubernetes.pair().certificate_pem;
       authorities = std::move(own);
@@ -79,11 +83,11 @@ Command certs_renew(Context* context, protocol::RenewCertificates request) {
   const kube::Kubeconfig on_disk = context->admin;
   const WallTime now = context->world.clock.wall_now();
   const auto local = log_in_with_folder(*context);
-  const auto cluster = co_await lock_cluster(context);
+  const auto cluster = co_await find_or_lock_cluster(context, request.dry_run);
   if (!cluster) {
     // Without the boards, only CAs that the kubeconfig trusts are known to be the cluster's.
     if (local && context->admin.certificate_authority_data == on_disk.certificate_authority_data &&
-        cluster.error() == ErrorCode::unavailable && !context->options.boards) {
+        cluster.error() == ErrorCode::unavailable && !context->options.boards && !request.dry_run) {
       CO_TRY(renew_own_files(*context, on_disk, *local, true));
       context->progress(context->admin.server_file + ": renewed");
     }
@@ -93,13 +97,10 @@ Command certs_renew(Context* context, protocol::RenewCertificates request) {
   std::vector<std::string> named;
   for (const std::string& name : request.boards) named.push_back(CO_TRY(cluster->find(name)).name);
   const Authorities authorities = CO_TRY(co_await find_authorities(context, &*cluster));
-  CO_TRY(renew_own_files(*context, on_disk, local ? *local : authorities, local.has_value()));
   std::vector<Change> changes;
   std::vector<Change> expired;
   for (const Board& board : cluster->boards) {
-    if (!board.answers())
-      context->note(board.label() + ": does not answer; left out",
-                    board.label() + " does not answer, and is left out.");
+    if (!board.answers()) context->warn(board.label() + " does not answer, and is left out");
     const bool due = named.empty() ? request.all || has_due_certificate(board, now)
                                    : std::ranges::contains(named, board.name);
     if (!board.answers() || !due || (board.is_removed && named.empty())) continue;
@@ -109,20 +110,21 @@ Command certs_renew(Context* context, protocol::RenewCertificates request) {
     change.on_trial = !has_expired;
     (has_expired ? expired : changes).push_back(std::move(change));
   }
+  const Plan plan = CO_TRY(plan_renewal(*cluster, expired, changes, request.overrides));
+  if (request.dry_run) co_return dry_run_output(plan);
+  context->announce(plan);
+  CO_TRY(renew_own_files(*context, on_disk, local ? *local : authorities, local.has_value()));
   // All at once: none of them can become ready before its peers are renewed, too.
   const auto revived = CO_TRY(co_await apply_changes(context, std::move(expired)));
   for (const Board& board : revived) CO_TRY(co_await wait_ready(context, board));
   auto names =
       CO_TRY(co_await roll_out(context, std::move(changes), {.overrides = request.overrides}));
   std::ranges::transform(revived, std::back_inserter(names), &Board::name);
-  if (context->console.is_page()) {
-    co_return Output{names.empty() ? "No certificate was due."
-                                   : "The certificates of " + join(names, ", ") + " are renewed.",
-                     json::Object{{"renewed", json::write_fields(names)}}};
-  }
-  names.insert(names.begin(), context->admin.server_file);
-  co_return Output{"renewed " + join(names, ", ") + "\n",
-                   json::Object{{"renewed", json::Array(names.begin(), names.end())}}};
+  // The kubeconfig of a job ends with it.
+  if (!context->checkpoint.is_on_board()) names.insert(names.begin(), context->admin.server_file);
+  co_return Output{
+      names.empty() ? "No certificate was due.\n" : "renewed " + join(names, ", ") + "\n",
+      json::Object{{"renewed", json::write_fields(names)}}};
 }
 
 Command kubeconfig(Context* context, protocol::MakeKubeconfig request) {
@@ -130,7 +132,7 @@ Command kubeconfig(Context* context, protocol::MakeKubeconfig request) {
   const std::string& group = request.group;
   const Milliseconds lifetime = request.ttl.value_or(std::chrono::days(365));
   if (lifetime < std::chrono::seconds(1) || lifetime > std::chrono::days(3650))
-    co_return refuse("--ttl: expected a duration of up to ten years, for example 720h");
+    co_return refuse({.field = "ttl"}, "expected a duration of up to ten years, for example 720h");
   if (user.empty() || group.contains(','))
     co_return refuse("expected a user's name, and at most one group");
   CO_TRY(context->log_in());

@@ -4,6 +4,7 @@
 
 #include "firmware/admin/consoles/console_access.h"
 #include "firmware/admin/consoles/console_certificate.h"
+#include "firmware/operations/cluster/keys_plan.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/text.h"
 #include "platform/os/text_file.h"
@@ -16,11 +17,11 @@ using management::ConsoleCredentials;
 Result<std::string> choose_password(const Context& context,
                                     const std::optional<std::string>& file) {
   if (!file) return random_hex(context.world.entropy, 10);
-  const auto text = os::read_text_file(context.world.storage, *file, 4 * password_bytes_max);
-  if (!text) return wrap("--password-file", text.error());
-  std::string password(trim(*text));
-  if (const Result<> good = check_password(password); !good)
-    return wrap("--password-file", good.error());
+  const ErrorDetails at_fault{.field = "password-file"};
+  const std::string text = TRY(
+      explain(at_fault, os::read_text_file(context.world.storage, *file, 4 * password_bytes_max)));
+  std::string password(trim(text));
+  TRY(explain(at_fault, check_password(password)));
   return password;
 }
 
@@ -30,22 +31,19 @@ Result<std::vector<Board>> console_boards(const Context& context, const Cluster&
   for (const Board& board : cluster.boards) {
     if (board.is_worker()) continue;
     if (!board.answers() && !overrides.may_skip_absent_boards())
-      return refuse(
-          {.field = "force",
-           .reason = board.label() + " does not answer, and would keep the old password.",
-           .override_flag = "force"},
-          "{} does not answer, and would keep its console as it is; --force leaves it out",
-          board.label());
+      return refuse({.override_flag = "force"},
+                    "{} does not answer, and would keep its console and its password as they are",
+                    board.label());
     if (!board.answers()) {
       context.warn(std::format("{} is left out; do this again when it is back", board.label()));
-    } else if (!board.status.console) {
-      return refuse("the release of {} has no console; update it first", board.label());
+    } else if (!board.status.has(protocol::Capability::console)) {
+      return refuse({.remedies = {remedy::update()}}, "the release of {} has no console",
+                    board.label());
     } else {
       boards.push_back(board);
     }
   }
-  if (boards.empty())
-    return refuse({.reason = "No board answers."}, "no member answers; see `tripod status`");
+  if (boards.empty()) return refuse({.remedies = {remedy::show_status()}}, "no member answers");
   return boards;
 }
 
@@ -79,7 +77,7 @@ Task<Result<LocalCa>> local_ca_for_console(Context* context, const Cluster* clus
   if (is_on && !consoles_use_local_ca(*cluster)) co_return LocalCa();
   LocalCa local = CO_TRY(co_await fetch_local_ca(context, cluster));
   if (!local && is_on)
-    context->warn("No board has the local CA, so the console goes back to the cluster's CA.");
+    context->warn("no board has the local CA, so the console goes back to the cluster's CA");
   co_return local;
 }
 
@@ -126,10 +124,8 @@ Command console_enable(Context* context, protocol::EnableConsole request) {
   credentials.update_key = candidates.empty() ? "" : candidates[0].update_key;
   credentials.update_public_key = candidates.empty() ? "" : candidates[0].update_public_key;
   if (candidates.empty())
-    context->warn2(
-        "without the current pki/update.key, the console cannot update cards; --dir names the "
-        "folder of `tripod adopt`",
-        "The console lacks the key for updates, so it cannot update cards.");
+    context->warn("the console lacks the current key for updates, so it cannot update cards",
+                  {.field = "dir"});
   CO_TRY(co_await send_credentials(context, boards, credentials));
   json::Array missed;
   for (const Board& board : cluster.boards) {
@@ -147,19 +143,22 @@ Command console_enable(Context* context, protocol::EnableConsole request) {
 Command console_disable(Context* context, protocol::DisableConsole request) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   const auto boards = CO_TRY(console_boards(*context, cluster, request.overrides));
+  bool has_only_update_key = false;
   for (const Board& board : boards) {
-    if (request.overrides.may_discard_console_data()) break;
-    const auto old = console_credentials_in(CO_TRY(co_await fetch_profile(context, board)));
-    if (old && !old->update_key.empty() && old->update_key != key_at_home(*context, "update.key"))
-      co_return refuse(
-          "the console may have the only copy of the key for updates. Save its recovery kit, and "
-          "name that folder by --dir; --force deletes the key");
-    if (board.status.console->has_unsaved_file)
-      co_return refuse("the console has a file on {} that nobody has saved; --force deletes it",
-                       board.label());
-    if (board.status.console->job_is_running)
-      co_return refuse("the console runs an operation on {}; --force interrupts it", board.label());
+    const auto profile = co_await fetch_profile(context, board);
+    if (!profile && !request.overrides.may_discard_console_data())
+      co_return std::unexpected(profile.error());
+    const auto old = console_credentials_in(profile.value_or(Profile()));
+    if (!profile ||
+        (old && !old->update_key.empty() && old->update_key != key_at_home(*context, "update.key")))
+      has_only_update_key = true;
   }
+  const Plan plan = CO_TRY(plan_console_disable(boards, has_only_update_key, request.overrides));
+  if (request.dry_run) {
+    context->confirmed_id.clear();
+    co_return dry_run_output(plan);
+  }
+  context->announce(plan);
   CO_TRY(co_await send_credentials(context, boards, std::nullopt));
   co_return Output{"The console is off.\n"};
 }

@@ -2,34 +2,31 @@
 // to each node's kubelet (firmware/kubelet/doors/image_upload.h).
 
 #include "firmware/operations/operations.h"
-#include "platform/async/sync.h"
 #include "platform/base/text.h"
-#include "platform/json/items.h"
-#include "platform/linux/files/file_reader.h"
 
 namespace tripod::operations {
 namespace {
 
 constexpr std::size_t image_piece_bytes = 256 << 10;
 constexpr std::chrono::hours image_timeout{1};  // for one node: a slow card unpacks gigabytes
-constexpr int image_attempts_max = 3;
+constexpr std::chrono::seconds image_retry_timeout{10};  // from the first failure
 
 Task<Result<std::vector<std::string>>> all_nodes(Session session) {
-  const auto list = co_await ask(std::move(session), "GET", "/api/v1/nodes", {});
+  const auto list = co_await list_objects(session.client(), resources::nodes);
   if (!list) co_return wrap("asking for the nodes", list.error());
   std::vector<std::string> names;
-  for (const json::Value& node : json::items_of(*list, "items"))
-    names.push_back(text_at(node, "metadata", "name"));
+  for (const json::Value& node : *list) names.push_back(text_at(node, "metadata", "name"));
   if (names.empty())
     co_return refuse("asking for the nodes: there are none; has a board the role kubelet?");
   co_return names;
 }
 
 /// The node's answer: the names of the images, one a line.
-Task<Result<Bytes>> send_to_node(Connection* server, std::string node, std::string file) {
-  const auto archive = CO_TRY(linux_os::open_file(file));
+Task<Result<Bytes>> send_to_node(Context* context, Connection* server, std::string node,
+                                 std::string file) {
+  const auto archive = CO_TRY(context->world.storage.open_file(file));
   http::RequestHead head =
-      request_head(std::format("POST /api/v1/nodes/{}/proxy/images", http::percent_encode(node)));
+      request_head("POST " + kube::path_of(resources::nodes, "", node, "proxy") + "/images");
   head.headers.add("content-length", std::to_string(archive->size_bytes()));
   const http::Response response = CO_TRY(co_await server->upload(
       std::move(head), [&archive] { return archive->read(image_piece_bytes); }, image_timeout));
@@ -43,13 +40,13 @@ Task<Result<Bytes>> send_to_node(Connection* server, std::string node, std::stri
 /// already takes no harm.
 Task<Result<Bytes>> send_with_retries(Context* context, Connection* server, std::string node,
                                       std::string file) {
-  for (int attempt = 1;; ++attempt) {
-    auto names = co_await send_to_node(server, node, file);
-    if (names || names.error() != ErrorCode::closed || attempt == image_attempts_max)
-      co_return names;
+  auto names = co_await send_to_node(context, server, node, file);
+  for (Wait wait(*context, image_retry_timeout); !names && names.error() == ErrorCode::closed;) {
+    CO_TRY(co_await wait.or_fail(std::unexpected(names.error())));
     context->progress(std::format("{}: {}; sending again", node, names.error().message));
-    CO_TRY(co_await async::sleep_for(context->world.clock, std::chrono::seconds(attempt)));
+    names = co_await send_to_node(context, server, node, file);
   }
+  co_return names;
 }
 
 }  // namespace
@@ -57,8 +54,9 @@ Task<Result<Bytes>> send_with_retries(Context* context, Connection* server, std:
 Command image_send(Context* context, protocol::ImportImage request) {
   const std::string& file = request.file;
   if (request.dir)
-    co_return refuse("--dir is for this machine, not for --kubeconfig, --context and --nodes");
-  CO_TRY(linux_os::open_file(file));
+    co_return refuse({.field = "dir"},
+                     "a folder is for this machine, not for the nodes of a cluster");
+  CO_TRY(context->world.storage.open_file(file));
   const Session session = CO_TRY(co_await open_server(context));
   std::vector<std::string> nodes = request.nodes.value_or(TextList());
   if (nodes.empty()) nodes = CO_TRY(co_await all_nodes(session));

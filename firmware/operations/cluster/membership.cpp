@@ -8,15 +8,14 @@
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/etcd/api/errors.h"
-#include "firmware/kube/values/syntax.h"
-#include "firmware/management/protocol.h"
+#include "firmware/operations/apps/apps.h"
+#include "firmware/operations/cluster/drain.h"
+#include "firmware/operations/cluster/locking.h"
+#include "firmware/operations/cluster/membership_plan.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
-#include "firmware/operations/provisioning/steps.h"
 #include "platform/base/text.h"
-#include "platform/boards/net/ip.h"
-#include "platform/boards/net/network_plan.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations {
@@ -48,7 +47,7 @@ Task<Result<Change>> prepare_rejoin(Context* context, const Cluster* cluster, Bo
     CO_TRY(co_await set_folders_aside_before_joining(context, *cluster, change.board));
   CO_TRY(co_await drain(context, cluster, target, options->drain));
   if (target.is_ready())
-    CO_TRY(co_await check_copies_after_drain(context, target, options->drain, options->overrides));
+    CO_TRY(co_await check_copies_after_drain(context, target.name, options->overrides));
   CO_TRY(record_board(*context, change.next));
   co_return change;
 }
@@ -60,184 +59,68 @@ Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, B
   const Session session = CO_TRY(cluster->api(*context, member.name));
   const Board model = *cluster->ready_board(member.name);
   Profile profile = CO_TRY(co_await profile_for(context, cluster, member, target, model));
-  const JoinLines lines = CO_TRY(co_await create_join_token(session, "for " + member.name));
+  const JoinLines lines =
+      CO_TRY(co_await create_join_token(context, session, "for " + member.name));
+  const std::string work = "join " + member.name;
+  context->begin_work(work, {std::format("the token for {} stays valid for a day", member.name),
+                             [session, lines] { return remove_join_token(session, lines); }});
   for (const char* name :
        {"etcd.initial-cluster", "etcd.initial-cluster-state", "etcd.force-new-cluster"})
     CO_TRY(profile.set(name, std::nullopt));
   CO_TRY(profile.set("node.join", node::url_of({true, model.address, session.server.port})));
   CO_TRY(profile.set("node.join-token", lines.token));
   CO_TRY(profile.set("node.join-ca-hash", lines.ca_hash));
-  auto prepared = co_await prepare_rejoin(context, cluster, target, std::move(profile), options);
-  if (!prepared) std::ignore = co_await remove_join_token(session, lines);
-  const Change change = CO_TRY(std::move(prepared));
+  const Change change =
+      CO_TRY(co_await prepare_rejoin(context, cluster, target, std::move(profile), options));
+  context->begin_work("member " + member.name, unfinished_joining(member));
   const auto removed = co_await retry(context, context->timeout,
                                       [&] { return remove_member(session, member.name); });
   if (!removed && removed.error() != ErrorCode::not_found)
     co_return std::unexpected(removed.error());
+  // The board may get its settings from here on, and then needs the token.
+  context->end_work(work);
+  keep_cordon(*context, member.name);
   const auto started = CO_TRY(co_await apply_changes(context, {change}));
   const Board joined = CO_TRY(co_await wait_ready(context, started[0]));
+  context->end_work("member " + member.name);
   std::ignore = co_await remove_join_token(session, lines);  // else it expires in a day
   co_return co_await uncordon(context, joined, options->drain);
 }
 
 namespace {
 
-Result<Member> member_to_replace(const Context& context, const Cluster& cluster,
-                                 const protocol::ReplaceBoard& request) {
-  Member member{.name = request.board};
-  member.address = recorded_boards(context)[member.name];
-  if (const auto board = std::ranges::find(cluster.boards, member.name, &Board::name);
-      board != cluster.boards.end())
-    member.address = board->address;
-  if (const Board* stranded = cluster.stranded_worker(member.name);
-      stranded != nullptr && !cluster.find(member.name))
-    member.address = stranded->address;
-  if (request.address && cluster.find(member.name) && *request.address != member.address)
-    return refuse({.field = "address"},
-                  "{} is running; switch it off before another board takes its name", member.name);
-  member.address = request.address.value_or(member.address);
-  if (boards::parse_ip(member.address)) return member;
-  if (request.address)
-    return refuse({.field = "address",
-                   .reason = "Enter an IP address without a prefix, for example 192.168.1.14."},
-                  "--address: expected an IP address without a prefix");
-  return refuse(
-      {.field = "NAME", .reason = std::format("The cluster has no board named {}.", member.name)},
-      "no board \"{}\" is known; --address IP adds a new one of that name", member.name);
-}
-
-/// Without flags: a worker once three boards vote, at the blank board's address, with the first
-/// free name.
-Result<Member> board_to_add(const Context& context, const Cluster& cluster,
-                            const protocol::AddBoard& request) {
-  const auto spares = TRY(chosen_spares({request.with}, cluster));
-  if (spares.empty() && request.with)
-    return refuse({.field = "with", .reason = "That board is in the cluster already."},
-                  "--with {}: that board is in the cluster already", join(*request.with, ","));
-  if (spares.empty())
-    return refuse(
-        {.field = "with",
-         .reason = "No blank board was found. A new card takes a minute for its first start."},
-        "no blank board found; a new card needs a minute for its first start{}",
-        cluster.unreachable);
-  if (spares.size() > 1)
-    return refuse({.field = "with",
-                   .reason = std::format("Choose one of the {} blank boards.", spares.size())},
-                  "{} blank boards found; choose one by --with", spares.size());
-  Member added{.name = request.name.value_or(""),
-               .address = request.address.value_or(spares[0].host)};
-  if (!boards::parse_ip(added.address))
-    return refuse({.field = "address",
-                   .reason = "Enter an IP address without a prefix, for example 192.168.1.14."},
-                  "--address: expected an IP address without a prefix");
-  added.role =
-      request.role.value_or(cluster.members.size() < 3 ? BoardRole::member : BoardRole::worker);
-  for (int number = 1; !request.name; ++number) {
-    added.name = std::format("board-{}", number);
-    if (!std::ranges::contains(cluster.boards, added.name, &Board::name)) break;
+/// What rejoin() and add_workers() refuse before they claim the board.
+Task<Result<>> check_join_settings(Context* context, const Cluster* cluster, Member member,
+                                   Board target, TextList settings) {
+  const Board model = *cluster->ready_board(member.name);
+  if (member.role == BoardRole::worker) {
+    const Profile profile = CO_TRY(co_await fetch_profile(context, model));
+    const node::Config config = CO_TRY(profile.config());
+    co_return check_worker_address(config, member.address);
   }
-  if (!kube::is_dns1123_label(added.name))
-    return refuse(
-        {.field = "name", .reason = "A name has only lower-case letters, digits and hyphens."},
-        "--name: expected lower-case letters, digits and '-'");
-  for (const Board& board : cluster.boards) {
-    if (board.name != added.name && board.address != added.address) continue;
-    return refuse(
-        {.field = board.name == added.name ? "name" : "address",
-         .reason = std::format(
-             "The cluster has {0} at {1} already. To put another board in its place, replace {0}.",
-             board.name, board.address)},
-        "the cluster has {0} at {1}; to put another board in its place: tripod board replace {0}",
-        board.name, board.address);
-  }
-  if (added.role != BoardRole::worker && cluster.members.size() % 2 == 1) {
-    context.warn(std::format("{} boards that vote survive no more failures than {}",
-                             cluster.members.size() + 1, cluster.members.size()));
-  }
-  if (!request.address && spares[0].is_card())
-    context.warn2("the board keeps its DHCP address for good; reserve it in the router",
-                  "The board keeps its present address for good. Reserve it in your router.");
-  return added;
-}
-
-/// All that can be refused about a board's role before anything is asked.
-Result<> check_role(const TextList& settings, const Cluster& cluster, const Member& member,
-                    const Board& target) {
-  const bool is_worker = member.role == BoardRole::worker;
-  const auto known = std::ranges::find(cluster.boards, member.name, &Board::name);
-  if (known != cluster.boards.end() &&
-      (known->answers() ? known->role != member.role : known->is_worker() != is_worker)) {
-    return refuse({.field = "role",
-                   .reason = std::format("{} is a {}. To make it a {}, {} it first.", member.name,
-                                         name_of_role(known->role), name_of_role(member.role),
-                                         known->answers() ? "erase" : "remove")},
-                  "{0} is a {1}; to make it a {2}, first run: tripod board {3} {0}", member.name,
-                  name_of_role(known->role), name_of_role(member.role),
-                  known->answers() ? "reset" : "remove");
-  }
-  if (member.role == BoardRole::member) return {};
-  TRY(check_knows_workers(target));
-  for (const Board& board : cluster.boards) TRY(check_knows_workers(board));
-  if (!is_worker) return {};
-  if (!kube::is_dns1123_label(member.name))
-    return refuse({.field = "NAME"},
-                  "the name of a worker has only lower-case letters, digits and '-'");
-  for (const Board& board : cluster.boards) {
-    if (board.address == member.address && board.name != member.name)
-      return refuse({.field = "address"}, "{} belongs to {}; expected a free address",
-                    member.address, board.name);
-  }
-  for (const std::string& argument : settings) {
-    if (!is_for_workers(argument))
-      return refuse("{}: a worker has no such setting", argument.substr(0, argument.find('=')));
-  }
-  return {};
-}
-
-Result<Board> choose_target(const SpareChoice& spares, const Cluster& cluster,
-                            const Member& member) {
-  const Board* stranded = cluster.stranded_worker(member.name);
-  if (stranded != nullptr && stranded->address == member.address && !spares.with &&
-      member.role == BoardRole::worker)
-    return *stranded;
-  if (member.role == BoardRole::worker) TRY(check_worker_has_current_ca(cluster, member));
-  return TRY(assign_boards(spares, cluster, {member})).front();
-}
-
-std::string describe_joining(const Member& member, const Board& target, bool is_new) {
-  if (!target.name.empty() && member.role == BoardRole::worker)
-    return std::format("{} gets a new certificate, and works for this cluster. Its volumes stay.",
-                       member.name);
-  if (!target.name.empty())
-    return std::format("{} sets its etcd data aside and gets a new copy. Its volumes stay.",
-                       member.name);
-  return std::format(
-      "{} at {} will be {}. It is a {}.{}", member.name, member.address, describe(target),
-      name_of_role(member.role),
-      is_new
-          ? ""
-          : "\nLocal volumes of an old board do not move, and its card must not be started again.");
+  const Session session = CO_TRY(api_of(*context, model));
+  CO_TRY(pin_for_joining(session));
+  Profile profile = CO_TRY(co_await profile_for(context, cluster, member, target, model));
+  co_return assign_all(*context, profile, settings);
 }
 
 /// Checks, asks, and lets a board take that name and role.
 Command join_board(Context* context, const Cluster* cluster, Member member, bool is_new,
-                   JoinOptions options) {
-  if (cluster->ready_board(member.name) == nullptr)
-    co_return refuse({.reason = "No other board is ready. Start the other boards, or recover the "
-                                "cluster if they are lost."},
-                     "no other board is ready; without a quorum, use `tripod recover`");
-  if (member.role != BoardRole::worker)
-    CO_TRY(cluster->check_spare_vote(member.name, options.overrides));
-  const Board target = CO_TRY(choose_target(options.spares, *cluster, member));
-  CO_TRY(check_role(options.settings, *cluster, member, target));
+                   JoinOptions options, bool dry_run) {
+  JoinPlan planned = CO_TRY(plan_join(*cluster, member, is_new, options));
+  const Board& target = planned.target;
   CO_TRY(co_await check_address_free(context, member.address, {target}));
+  CO_TRY(co_await check_join_settings(context, cluster, member, target, options.settings));
   // A board that only lacks etcd data keeps its copies, and needs this command to serve them again.
   if (target.name.empty() || target.is_ready())
     CO_TRY(co_await check_spare_copies(context, *cluster, member.name, options.overrides));
-  std::string plan = describe_joining(member, target, is_new);
   if (target.name.empty() && !is_new)
-    plan += co_await name_claims_on(context, *cluster, member.name);
-  CO_TRY(co_await context->confirm_text(plan));
+    planned.plan.add(co_await losses_on_board(context, *cluster, member.name));
+  if (target.is_ready() && member.role != BoardRole::worker)
+    planned.plan.add(
+        (co_await foresee_pauses(context, cluster, TextList(1, member.name), options.drain)).plan);
+  if (dry_run) co_return dry_run_output(planned.plan);
+  CO_TRY(co_await context->confirm(planned.plan));
   if (member.role != BoardRole::worker)
     CO_TRY(co_await recheck_spare_vote(context, target, options.overrides));
   context->console.expect_steps(1);
@@ -255,32 +138,36 @@ Command join_board(Context* context, const Cluster* cluster, Member member, bool
                                                 {"role", role}}};
 }
 
-/// The kubeconfig's server needs no management API, and takes tokens.
-Task<Result<Session>> session_for_removal(Context* context, std::string name, Board* running,
-                                          Overrides overrides) {
-  if (context->options.boards) {
-    CO_TRY(context->log_in_to_api());
-  } else {
-    CO_TRY(co_await open_server(context));
-  }
-  auto locking = context->options.boards ? lock_cluster(context) : lock_if_managed(context);
-  const Cluster cluster = CO_TRY(co_await std::move(locking));
-  CO_TRY(cluster.check_member_remains(name, overrides));
-  *running = cluster.find(name).value_or(Board());
-  if (const std::string claims = co_await name_claims_on(context, cluster, name); !claims.empty())
-    context->warn(claims.substr(1));
-  // Scripts that were written for released versions call it without --yes.
-  if (running->is_ready() && context->console.is_interactive()) {
-    CO_TRY(co_await context->confirm_text(context->words(
-        std::format("{} is running. This removes it from the cluster without a drain; `tripod "
-                    "board reset` drains it first.",
-                    name),
-        name + " is running. This removes it from the cluster without moving its applications "
-               "first. Erasing it would move them.")));
-  }
+/// It has no boards if they lack the management API, or if the kubeconfig has only a token.
+Task<Result<Cluster>> cluster_for_removal(Context* context, bool dry_run) {
+  if (context->options.boards) co_return co_await find_or_lock_cluster(context, dry_run);
+  CO_TRY(co_await open_server(context));
+  if (!dry_run) co_return co_await lock_if_managed(context);
+  Result<Cluster> cluster = Cluster();
+  if (!context->admin.client_certificate_data.empty())
+    cluster = co_await survey_without_doubt(context, Browse::never);
+  context->confirmed_id.clear();
+  co_return cluster;
+}
+
+Result<Session> session_for_removal(const Context& context, const Cluster& cluster,
+                                    const std::string& name) {
   // The kubeconfig's server may be the removed board, which can stop before it has answered.
-  const bool use_other = running->answers() && !running->is_worker() && cluster.ready_board(name);
-  co_return context->options.boards || use_other ? cluster.api(*context, name) : context->server();
+  const auto running = cluster.find(name);
+  const bool use_other = running && !running->is_worker() && cluster.ready_board(name) != nullptr;
+  return context.options.boards || use_other ? cluster.api(context, name) : context.server();
+}
+
+/// A Node that has joined by kubeadm is no board, but is removed all the same.
+Task<Result<>> check_removable_name(const Cluster* cluster, Session session, std::string name) {
+  if (!cluster->has_quorum() || std::ranges::contains(cluster->boards, name, &Board::name) ||
+      std::ranges::contains(cluster->members, name, &Member::name) ||
+      std::ranges::contains(cluster->records, name, &protocol::BoardRecord::name))
+    co_return Result<>{};
+  const json::Value node =
+      CO_TRY(co_await find_object(session.client(), resources::nodes, "", name));
+  if (!node.is_null() && !name.empty()) co_return Result<>{};
+  co_return refuse({.field = "NAME"}, "the cluster has no board named \"{}\"", name);
 }
 
 /// etcd's refusals name no remedy. Its protocol identifies each by a fixed text.
@@ -289,18 +176,12 @@ std::unexpected<Error> with_remedy(Error error) {
   constexpr std::array without_quorum = {
       outcome::no_leader, outcome::timeout, outcome::timeout_leader_failed,
       outcome::timeout_connection_lost, outcome::timeout_applied_index};
-  Explanation shown;
-  if (error.message == outcome::unhealthy.text) {
-    shown.reason =
-        "The other boards would have no quorum. Start or remove those that are down first.";
-    error.message +=
-        "; the other boards would have no quorum. Start or remove those that are down first, and "
-        "wait five seconds after a start";
-  } else if (std::ranges::contains(without_quorum, error.message, &etcd::Outcome::text)) {
-    shown.reason = "The cluster has no quorum. Start the other boards, or recover the cluster.";
-    error.message += "; without a quorum, start the other boards or run `tripod recover`";
-  }
-  return explain(std::move(shown), std::move(error));
+  if (error.message == outcome::unhealthy.text) return removal_without_quorum();
+  if (!std::ranges::contains(without_quorum, error.message, &etcd::Outcome::text))
+    return std::unexpected(std::move(error));
+  return explain({.remedies = {remedy::advice("start the other boards"),
+                               remedy::recover().after("if they are lost")}},
+                 {error.code, "the cluster has no quorum: " + error.message});
 }
 
 std::string describe_removal(const std::string& name, const json::Value& removed) {
@@ -317,64 +198,82 @@ std::string describe_removal(const std::string& name, const json::Value& removed
 Command board_remove(Context* context, protocol::RemoveBoard request) {
   context->begin_step("Checking the boards");
   const std::string& name = request.board;
-  Board running;
-  const Session session =
-      CO_TRY(co_await session_for_removal(context, name, &running, request.overrides));
+  const Cluster cluster = CO_TRY(co_await cluster_for_removal(context, request.dry_run));
+  const Board running = cluster.find(name).value_or(Board());
+  Plan plan = CO_TRY(plan_removal(cluster, name, request.overrides));
+  const Session session = CO_TRY(session_for_removal(*context, cluster, name));
+  // The real run leaves this to the server, which also takes the id of a member.
+  if (request.dry_run) CO_TRY(co_await check_removable_name(&cluster, session, name));
   if (!request.overrides.may_stop_sole_copy()) CO_TRY(co_await check_spare_copies(session, name));
+  plan.add(co_await losses_on_board(context, cluster, name));
+  if (request.dry_run) co_return dry_run_output(plan);
+  // Scripts that were written for released versions call it without --yes.
+  if (running.is_ready() && context->console.is_interactive()) {
+    CO_TRY(co_await context->confirm(plan));
+  } else {
+    context->announce(plan);
+  }
   context->begin_step("Removing " + name);
   const auto member = co_await remove_member(session, name);
   if (!member && member.error() != ErrorCode::not_found) co_return with_remedy(member.error());
   const bool was_worker = member && json::get_bool(*member, "worker");
+  if (member)
+    context->begin_work("removal", {name + " is removed, but may still be listed as a Node",
+                                    {},
+                                    {remedy::remove_board(name)}});
   if (was_worker) CO_TRY(co_await wait_until_worker_stops(context, running));
   const auto node = co_await remove_node(session, name);
+  if (!node && (!member || node.error() == ErrorCode::cancelled))
+    co_return std::unexpected(node.error());
+  if (!node) context->warn(node.error().message, details_of(node.error()));
   const bool node_deleted = node.value_or(false);
-  if (!member && !node_deleted)
-    co_return explain(
-        {.field = "NAME", .reason = std::format("The cluster has no board named {}.", name)},
-        member.error());
-  std::string text = member ? describe_removal(name, *member) : "";
-  if (node_deleted) text += name + ": Node deleted\n";
-  if (!node) text += node.error().message + "\n";
-  if (was_worker && running.answers())
-    text += "Its server stops. To add it again, run `tripod board replace`.\n";
-  if (member && !was_worker) {
-    text +=
-        "Its server stops and does not start again with its data. To add the board again, run\n"
-        "`tripod board replace`, or reset it and let it join by a new token.\n";
+  if (!member && !node_deleted) co_return explain({.field = "NAME"}, member.error());
+  Output output{member ? describe_removal(name, *member) : ""};
+  if (node_deleted) output.text += name + ": Node deleted\n";
+  if (was_worker && running.answers()) output.text += "Its server stops.\n";
+  if (member && !was_worker)
+    output.text += "Its server stops and does not start again with its data.\n";
+  if (member) {
+    output.text += "Its certificates stay valid until they expire.\n";
+    output.remedies = {remedy::replace_board(name).after("to add it again"),
+                       remedy::rotate_authorities().after("if it was stolen")};
   }
-  if (member)
-    text +=
-        "Its certificates stay valid until they expire: after a theft, run `tripod certs "
-        "rotate`.\n";
-  if (context->console.is_page()) {
-    context->progress(text);
-    if (!node) context->warn(name + " is still listed as a node. Remove it once more.");
-    text = name + " is no longer in the cluster. If it was stolen, replace the cluster's keys.";
-  }
-  co_return Output{text, json::Object{{"name", name},
-                                      {"memberRemoved", member && !was_worker},
-                                      {"workerRemoved", was_worker},
-                                      {"nodeDeleted", node_deleted},
-                                      {"message", trim(text)}}};
+  output.json = json::Object{{"name", name},
+                             {"memberRemoved", member && !was_worker},
+                             {"workerRemoved", was_worker},
+                             {"nodeDeleted", node_deleted},
+                             {"message", trim(output.text)}};
+  co_return output;
 }
 
 Command board_add(Context* context, protocol::AddBoard request) {
   context->begin_step("Checking the boards");
-  const Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
-  const Member added = CO_TRY(board_to_add(*context, cluster, request));
-  co_return co_await join_board(
-      context, &cluster, added, true,
-      {{request.with}, request.settings, Drain::evict, request.overrides});
+  const Cluster cluster =
+      CO_TRY(co_await find_or_lock_cluster(context, request.dry_run, Browse::always));
+  const Member added = CO_TRY(board_to_add(cluster, request));
+  const std::size_t voters = cluster.members.size();
+  if (added.role != BoardRole::worker && voters % 2 == 1)
+    context->warn(
+        std::format("{} boards that vote survive no more failures than {}", voters + 1, voters));
+  const auto spare = std::ranges::find(cluster.spares, added.address, &Board::host);
+  if (!request.address && spare != cluster.spares.end() && spare->is_card())
+    context->warn("the board keeps its DHCP address for good; reserve it in the router");
+  const JoinOptions options{
+      {.with = request.with}, request.settings, Drain::evict, request.overrides};
+  const bool is_new = !std::ranges::contains(cluster.boards, added.name, &Board::name);
+  co_return co_await join_board(context, &cluster, added, is_new, options, request.dry_run);
 }
 
 Command board_replace(Context* context, protocol::ReplaceBoard request) {
   context->begin_step("Checking the boards");
-  const Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
-  Member member = CO_TRY(member_to_replace(*context, cluster, request));
+  const Cluster cluster =
+      CO_TRY(co_await find_or_lock_cluster(context, request.dry_run, Browse::always));
+  Member member =
+      CO_TRY(member_to_replace(cluster, request, recorded_boards(*context)[request.board]));
   member.role = request.role.value_or(role_of(*context, cluster, member.name));
-  co_return co_await join_board(
-      context, &cluster, member, false,
-      {{request.with}, request.settings, request.drain, request.overrides});
+  const JoinOptions options{
+      {.with = request.with}, request.settings, request.drain, request.overrides};
+  co_return co_await join_board(context, &cluster, member, false, options, request.dry_run);
 }
 
 }  // namespace tripod::operations

@@ -4,6 +4,8 @@
 
 #include "firmware/admin/consoles/console_access.h"
 #include "firmware/operations/cluster/address.h"
+#include "firmware/operations/cluster/address_plan.h"
+#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/provisioning/relocate.h"
@@ -26,16 +28,14 @@ struct Destination {
   }
 };
 
-struct MovePlan {
+struct MoveDraft {
   Destination destination = {};
   std::vector<Change> changes = {};  // in the order of its boards
 };
 
-Explanation replaced_worker(const Board& board) {
-  return {
-      .reason = std::format(
-          "The worker {} is not at the address that the cluster knows. Replace or remove it first.",
-          board.name)};
+ErrorDetails replaced_worker(const Board& board) {
+  return {.remedies = {remedy::advice("start its successor"),
+                       remedy::replace_board(board.name).after("to keep this one")}};
 }
 
 /// After an interrupted move, a worker has its new address while the cluster still records the old
@@ -58,11 +58,9 @@ Result<> include_moved_workers(const Context& context, Cluster& cluster) {
     const auto recorded = boards::parse_ip(record->address);
     const bool has_left_network = network && recorded && !boards::holds(*network, *recorded);
     if (in_folder[board.name] != board.address && !has_left_network) {
-      return refuse(
-          replaced_worker(board),
-          "the cluster has the worker {0} at {1}, but it answers at {2}. Start the board at {1}, "
-          "or keep this one: tripod board replace {0}",
-          board.name, record->address, board.address);
+      return refuse(replaced_worker(board),
+                    "the cluster has the worker {} at {}, but it answers at {}", board.name,
+                    record->address, board.address);
     }
     board.is_removed = false;
   }
@@ -75,11 +73,8 @@ Task<Result<>> check_move_of(Context* context, const Cluster* cluster, Board boa
   const protocol::BoardRecord own{board.name, board.role, board.address};
   if (board.is_worker() && address != board.address && cluster->has_quorum() &&
       !std::ranges::contains(cluster->records, own)) {
-    co_return refuse(
-        replaced_worker(board),
-        "the worker {0} at {1} has been replaced. Start its successor, or keep this one: tripod "
-        "board replace {0}",
-        board.name, board.address);
+    co_return refuse(replaced_worker(board), "the worker {} at {} has been replaced", board.name,
+                     board.address);
   }
   if (!board.is_card() && board.prefix_of(address).empty())
     co_return refuse({.field = "address"},
@@ -88,54 +83,58 @@ Task<Result<>> check_move_of(Context* context, const Cluster* cluster, Board boa
   co_return explain({.field = "address"}, co_await check_address_free(context, address, {board}));
 }
 
-Task<Result<MovePlan>> plan_move(Context* context, const protocol::MoveCluster* request) {
-  Cluster cluster = CO_TRY(co_await lock_cluster(context, Browse::always));
-  CO_TRY(explain({.reason = "All boards must answer, or one would be left behind. Start or remove "
-                            "those that are off."},
-                 cluster.all()));
+Task<Result<MoveDraft>> draft_move(Context* context, const protocol::MoveCluster* request) {
+  Cluster cluster =
+      CO_TRY(co_await find_or_lock_cluster(context, request->dry_run, Browse::always));
+  if (const auto all = cluster.all(); !all)
+    co_return wrap("all boards must answer, or one would be left behind", all.error());
   CO_TRY(include_moved_workers(*context, cluster));
   std::erase_if(cluster.boards, [](const Board& board) { return board.is_removed; });
   const Authorities authorities = CO_TRY(co_await find_authorities(context, &cluster));
   Site site{.virtual_ip = cluster.virtual_ip, .server = context->admin.server};
-  MovePlan plan;
+  MoveDraft draft;
   for (const Board& board : cluster.boards) {
     Change change = CO_TRY(co_await draft_change(context, board));
     const node::Config config = CO_TRY(change.next.config());
     if (!cluster.has_quorum() && site.virtual_ip.empty())
       site.virtual_ip = join(config.balancer.virtual_ip, ", ");
     site.profiles.push_back(change.next);
-    plan.changes.push_back(std::move(change));
+    draft.changes.push_back(std::move(change));
   }
   CO_TRY(relocate(*context, site, authorities, "existing", request->address, request->network));
-  plan.destination = {site.server, site.virtual_ip};
-  for (std::size_t i = 0; i < plan.changes.size(); ++i) {
-    Change& change = plan.changes[i];
+  draft.destination = {site.server, site.virtual_ip};
+  for (std::size_t i = 0; i < draft.changes.size(); ++i) {
+    Change& change = draft.changes[i];
     change.next = site.profiles[i];
     change.is_move = true;
     const std::string address = change.next.config()->address();
     CO_TRY(co_await check_move_of(context, &cluster, change.board, address));
     CO_TRY(co_await check_change(context, change));
-    plan.destination.boards.push_back({change.board.name, change.board.role, address});
+    draft.destination.boards.push_back({change.board.name, change.board.role, address});
   }
   const Result<> is_free = co_await check_virtual_ip_free(
       context, request->network.virtual_ip.value_or(""), cluster.boards);
   CO_TRY(explain({.field = "virtual-ip"}, is_free));
-  co_return plan;
+  co_return draft;
 }
 
-std::string describe_move(const Context& context, const MovePlan& plan) {
-  const Destination& to = plan.destination;
-  // A card in the old network cannot see who has an address of the new one.
-  std::string text =
-      "All boards restart at once, with their data. " +
-      context.words("The API moves to " + to.server,
-                    "They do not go back by themselves, so make sure that these addresses belong "
-                    "to the new network, and that the router gives them to no other device:");
-  for (std::size_t i = 0; i < to.boards.size(); ++i)
-    text += std::format("\n  {}: {} -> {}", to.boards[i].name, plan.changes[i].board.address,
-                        to.boards[i].address);
-  return text +
-         console_notice(context, node::parse_endpoint(to.server).value_or(node::EtcdServer()).host);
+Plan plan_of_draft(const Context& context, const MoveDraft& draft) {
+  const Destination& to = draft.destination;
+  std::vector<Board> boards;
+  std::ranges::transform(draft.changes, std::back_inserter(boards), &Change::board);
+  Plan plan = plan_move(boards, to.boards, to.server);
+  const std::string host = node::parse_endpoint(to.server).value_or(node::EtcdServer()).host;
+  if (const std::string notice = console_notice(context, host); !notice.empty())
+    plan.notes.emplace_back(trim(notice));
+  return plan;
+}
+
+void note_unfinished_move(Context& context, protocol::MoveCluster request) {
+  request.common = {};
+  context.begin_work("move",
+                     {"the move is not finished, and some boards may have their new addresses",
+                      {},
+                      {remedy::ready_to_run(request, "finish the move")}});
 }
 
 /// Checks, asks, and restarts the boards. On a card, a job does not return from here.
@@ -143,17 +142,18 @@ Task<Result<Cluster>> begin_move(Context* context, const protocol::MoveCluster* 
                                  Destination* to) {
   context->begin_step("Checking the boards");
   context->console.expect_steps(2);
-  MovePlan plan = CO_TRY(co_await plan_move(context, request));
-  CO_TRY(co_await context->confirm_text(describe_move(*context, plan)));
-  *to = plan.destination;
+  MoveDraft draft = CO_TRY(co_await draft_move(context, request));
+  CO_TRY(co_await context->confirm(plan_of_draft(*context, draft)));
+  *to = draft.destination;
   CO_TRY(context->checkpoint.save("move", json::write_fields(*to)));
+  note_unfinished_move(*context, *request);
   context->begin_step("Restarting the boards at their new addresses");
   if (context->checkpoint.is_on_board()) {
     // The page may be on the first board that restarts.
     CO_TRY(use_server(*context, to->server));
     co_await context->console.announce_move(context->admin.host, "");
   }
-  co_return co_await start_together(context, std::move(plan.changes));
+  co_return co_await start_together(context, std::move(draft.changes));
 }
 
 /// The home of a resumed job has the settings that its board has now.
@@ -184,9 +184,12 @@ Task<Result<Cluster>> resume_move(Context* context, Destination* to) {
 Command move_cluster(Context* context, protocol::MoveCluster request) {
   if (!request.address)
     co_return refuse(
-        {.field = "address",
-         .reason = "Enter the first board's new address, for example 192.168.1.11/24."},
-        "--address: expected the first board's new address, with its prefix");
+        {.field = "address"},
+        "expected the first board's new address, with its prefix, for example 192.168.1.11/24");
+  if (request.dry_run) {
+    const MoveDraft draft = CO_TRY(co_await draft_move(context, &request));
+    co_return dry_run_output(plan_of_draft(*context, draft));
+  }
   const bool is_resumed = CO_TRY(has_own_board_moved(*context));
   Destination to;
   auto moving = is_resumed ? resume_move(context, &to) : begin_move(context, &request, &to);
@@ -202,11 +205,11 @@ Command move_cluster(Context* context, protocol::MoveCluster request) {
   CO_TRY(co_await register_workers(context, &moved, std::move(workers)));
   warn_unless_recorded(*context, co_await update_consoles(context, updatable_consoles(moved),
                                                           {.server = to.server}));
-  co_return Output{
-      context->words(std::format("The cluster is ready at {}, and {} names it.\n", to.server,
-                                 context->admin.server_file),
-                     "The cluster has moved. Download a new kubeconfig, and make a backup."),
-      json::Object{{"server", to.server}}};
+  co_return Output{std::format("The cluster is ready at {}{}\n", to.server,
+                               context->checkpoint.is_on_board()
+                                   ? ". Download a new kubeconfig, and make a backup."
+                                   : std::format(", and {} names it.", context->admin.server_file)),
+                   json::Object{{"server", to.server}}};
 }
 
 }  // namespace tripod::operations

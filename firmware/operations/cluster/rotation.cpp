@@ -11,6 +11,8 @@
 #include "firmware/node/provisioning/certificates.h"
 #include "firmware/operations/cluster/address.h"
 #include "firmware/operations/cluster/certs.h"
+#include "firmware/operations/cluster/keys_plan.h"
+#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/provisioning/steps.h"
 #include "platform/base/text.h"
@@ -146,11 +148,9 @@ Task<Result<>> install_next_local_ca(Context* context, pki::Authority next) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   CO_TRY(keep_local_ca_at_home(*context, next));
   CO_TRY(co_await send_local_ca(context, &cluster, next));
-  context->note(
-      "note: the local CA is new, too. In each browser, import what `tripod certs local-ca` "
-      "prints, and remove the old one",
-      "The certificate authority for local names is new, too. Import it into each browser, and "
-      "remove the old one.");
+  context->warn(
+      "the local CA is new, too; import it into each browser, and remove the old one",
+      {.remedies = {remedy::ready_to_run(protocol::ManageLocalCa{}, "get the local CA")}});
   if (context->checkpoint.is_on_board()) co_return Result<>{};
   for (const char* name : {pki::local_certificate_file, pki::local_key_file})
     CO_TRY(context->world.storage.remove_file(next_file(context->home(), name)));
@@ -161,77 +161,61 @@ Task<Result<>> install_next_local_ca(Context* context, pki::Authority next) {
 Result<> check_first_step(const Change& change, const Authorities& next) {
   const std::string file = TRY(change.base.config()).identity_files().authority;
   if (change.base.text_of(file).contains(next.kubernetes.pair().certificate_pem)) return {};
-  return refuse({.field = "finish",
-                 .reason = std::format("The first step has not reached {}. Repeat it, and reboot "
-                                       "all boards before you take this step.",
-                                       change.board.name)},
-                "the first step has not reached {}; run it again without --finish, and then "
-                "restart the pods that use the Kubernetes API",
+  return refuse({.field = "finish", .remedies = {remedy::rotate_authorities()}},
+                "the first step has not reached {}; repeat it, and then restart the pods that use "
+                "the Kubernetes API",
                 change.board.name);
 }
 
-/// All that would stop a rotation halfway.
-Task<Result<>> check_rotation(Context* context, const Cluster* cluster,
-                              const protocol::RotateCertificates* request) {
-  if (context->checkpoint.is_on_board()) {
-    const auto all = CO_TRY(explain({.reason = "All boards must answer, or one would be locked "
-                                               "out. Start or remove those that are off."},
-                                    cluster->all()));
-    CO_TRY(co_await recall_next_authorities(context, all));
-  }
+/// Refuses all that would stop a rotation halfway.
+Task<Result<Plan>> check_rotation(Context* context, const Cluster* cluster,
+                                  const protocol::RotateCertificates* request) {
+  const auto boards = cluster->all();
+  if (!boards) co_return wrap("all boards must answer, or one would be locked out", boards.error());
+  if (context->checkpoint.is_on_board()) CO_TRY(co_await recall_next_authorities(context, *boards));
   const std::string next = context->home() + "/pki/next-";
   const bool has_begun = context->world.storage.exists(next + "ca.crt");
   if (request->finish && !has_begun && !context->checkpoint.is_on_board() &&
       std::ranges::any_of(facts_of(*cluster).boards, health::has_next_authority))
     co_return refuse("this rotation began in the console; finish it there, on the page Access");
   if (request->finish && !has_begun)
-    co_return refuse({.field = "finish",
-                      .reason = "The boards have no new certificate authorities yet. Take the "
-                                "first step before this one."},
-                     "no rotation has begun in {}; run it without --finish first", context->home());
+    co_return refuse({.field = "finish", .remedies = {remedy::rotate_authorities()}},
+                     "no rotation has begun; take the first step before this one");
   // An interrupted --finish may have replaced only some of the folder's files.
   const auto begun = Authorities::read(context->world, next);
   if (!begun || !pki::is_signed_by(begun->kubernetes.pair().certificate_pem,
                                    context->admin.certificate_authority_data))
     CO_TRY(local_authorities(*context));
   CO_TRY(check_kubeconfig_is_editable(*context));
-  const auto boards = CO_TRY(cluster->all());
-  for (const Board& board : boards) {
-    CO_TRY(cluster->check_spare_vote(board.name, request->overrides));
+  std::vector<Change> changes;
+  for (const Board& board : *boards) {
     const Change change = CO_TRY(co_await draft_change(context, board));
     if (!CO_TRY(change.base.config()).has(node::Role::etcd) && !board.is_worker())
       co_return refuse("{} has no etcd member of its own", board.name);
     if (request->finish && begun) CO_TRY(check_first_step(change, *begun));
     CO_TRY(co_await check_change(context, change));
+    changes.push_back(change);
   }
-  co_return Result<>{};
+  co_return plan_rotation(*cluster, changes, *request);
 }
 
-std::string describe_rotation(const Context& context, bool finish) {
-  if (!finish)
-    return context.words(
-        "Each board restarts its server, and then also trusts two new CAs.",
-        "Each board restarts its server, and then also trusts new certificate authorities. All "
-        "that works now keeps working until you take the second step.");
-  return context.words(
-      "All certificates of the old CAs stop working, those of other kubeconfigs and of nodes that "
-      "joined by kubeadm too. Pods that have not restarted since the first step lose the "
-      "Kubernetes API. Browsers must import the new CA. Each board restarts its server twice.",
-      "Every kubeconfig and recovery kit that was saved before stops working, and so do "
-      "applications that use Kubernetes' API and have not restarted since the first step. Nodes "
-      "that do not run tripod must join again. Make a new backup afterwards. Each board restarts "
-      "its server twice. Your browser warns of this page until you import "
-      "the new certificate authority.");
+PendingWork unfinished_rotation(const protocol::RotateCertificates& request) {
+  const protocol::RotateCertificates again{.finish = request.finish,
+                                           .overrides = request.overrides};
+  return {"this step of the rotation is not finished, and the boards may trust different CAs",
+          {},
+          {remedy::ready_to_run(again, "finish this step")}};
 }
 
 }  // namespace
 
 Command certs_rotate(Context* context, protocol::RotateCertificates request) {
   context->begin_step("Checking the boards");
-  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
-  CO_TRY(co_await check_rotation(context, &cluster, &request));
-  const bool finish = request.finish;
-  CO_TRY(co_await context->confirm_text(describe_rotation(*context, finish)));
+  const Cluster cluster = CO_TRY(co_await find_or_lock_cluster(context, request.dry_run));
+  const Plan plan = CO_TRY(co_await check_rotation(context, &cluster, &request));
+  if (request.dry_run) co_return dry_run_output(plan);
+  CO_TRY(co_await context->confirm(plan));
+  context->begin_work("rotation", unfinished_rotation(request));
   const Authorities next = CO_TRY(next_authorities(*context));
   const std::string& certificate = next.kubernetes.pair().certificate_pem;
   const std::string both =
@@ -240,16 +224,15 @@ Command certs_rotate(Context* context, protocol::RotateCertificates request) {
   CO_TRY(co_await rotate_boards(context, &next, Rotation::trust_both, request.overrides));
   const bool shows_local_ca =
       consoles_use_local_ca(cluster) && pki::is_local_name(context->admin.host);
-  if (!finish && context->console.is_page()) {
-    co_return Output{
-        "The boards trust the old and the new certificate authorities. Reboot all boards, so that "
-        "the applications learn of both. Then take the second step.",
-        shows_local_ca ? json::Object() : json::Object{{"authority", certificate}}};
-  }
-  if (!finish) {
-    co_return Output{
-        "The boards trust the old and the new CAs. Restart the pods that use the "
-        "Kubernetes API,\nso that they read both. Then run `tripod certs rotate --finish`.\n"};
+  if (!request.finish) {
+    Output output{
+        .text =
+            "The boards trust the old and the new CAs. Restart the pods that use the "
+            "Kubernetes API,\nor all boards, so that they read both. Then take the second step.\n",
+        .remedies = {remedy::finish_rotation().after("afterwards")}};
+    if (context->checkpoint.is_on_board())
+      output.json = shows_local_ca ? json::Object() : json::Object{{"authority", certificate}};
+    co_return output;
   }
   const LocalCa local = CO_TRY(co_await next_local_ca(context, &cluster));
   const std::string& for_browsers =

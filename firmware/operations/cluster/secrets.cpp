@@ -11,6 +11,7 @@ namespace tripod::operations {
 namespace {
 
 constexpr std::string_view encryption_setting = "apiserver.encryption-provider-config";
+constexpr kube::BoardService rewrite_service{"POST", "/encryption/v1/rewrite"};
 
 bool is_changing(const Board& board) {
   return !board.is_worker() && !board.is_removed && board.status.change != ChangePhase::none;
@@ -18,20 +19,16 @@ bool is_changing(const Board& board) {
 
 /// A board whose change is on trial may go back to other keys.
 Task<Result<Cluster>> survey_after_changes(Context* context) {
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  for (bool is_first = true;; is_first = false) {
+  for (Wait wait(*context);;) {
     Cluster cluster = CO_TRY(co_await survey_without_doubt(context, Browse::never));
     const auto board = std::ranges::find_if(cluster.boards, is_changing);
     if (board == cluster.boards.end()) co_return cluster;
-    if (context->world.clock.now() > deadline)
-      co_return refuse(
-          {.reason = board->label() + " has not finished a change of its settings. Wait for it."},
-          "nothing was rewritten, because {} has not finished a change of its settings, and may go "
-          "back to other keys; repeat the command that made the change",
-          board->label());
-    if (is_first)
-      context->progress(board->label() + ": waiting until it keeps or undoes its new settings");
-    CO_TRY(co_await context->pause());
+    wait.report(board->label() + ": waiting until it keeps or undoes its new settings");
+    CO_TRY(co_await wait.or_fail(
+        refuse({.remedies = {remedy::advice("wait for it, or repeat that change")}},
+               "nothing was rewritten, because {} has not finished a change of its settings, and "
+               "may go back to other keys",
+               board->label())));
   }
 }
 
@@ -51,17 +48,16 @@ Result<> check_same_keys(const Context& context, const Cluster& cluster) {
     }
   }
   if (digests.size() < 2) return {};
-  return refuse({.reason = "The boards have different encryption files. Give all the same file."},
-                "nothing was rewritten, because the boards have different encryption files; upload "
-                "one to all boards with `tripod config set {}=@FILE`",
-                encryption_setting);
+  return refuse({.remedies = {remedy::choose_setting(std::string(encryption_setting), "@FILE",
+                                                     "give all boards the same file")}},
+                "nothing was rewritten, because the boards have different encryption files");
 }
 
 Task<Result<std::string>> rewrite_secrets(Session session) {
   std::int64_t objects = 0, decrypted = 0;
   json::Value done;
   while (!json::get_bool(done, "complete")) {
-    done = CO_TRY(co_await ask(session, "POST", "/encryption/v1/rewrite", {}));
+    done = CO_TRY(co_await call_service(session, rewrite_service));
     objects += json::get_int(done, "objects").value_or(0);
     decrypted += json::get_int(done, "decrypted").value_or(0);
   }

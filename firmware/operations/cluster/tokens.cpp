@@ -6,10 +6,10 @@
 
 #include "firmware/admin/api/session.h"
 #include "firmware/kube/client/config/cluster_info.h"
+#include "firmware/operations/cluster/address.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/provisioning/init.h"
 #include "firmware/operations/provisioning/pki.h"
-#include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/ini/schema.h"
 #include "platform/json/items.h"
@@ -19,20 +19,15 @@
 namespace tripod::operations {
 namespace {
 
-constexpr std::string_view secrets_path = "/api/v1/namespaces/kube-system/secrets";
-constexpr std::string_view config_maps_path = "/api/v1/namespaces/kube-public/configmaps";
-constexpr int attempts_max = 5;
-
-std::unexpected<Error> wrong(std::string message) {
-  return fail(ErrorCode::invalid, std::move(message));
-}
+constexpr const char* tokens_namespace = "kube-system";
+constexpr const char* cluster_info_namespace = "kube-public";
+constexpr kube::BoardService new_token_key{"POST", "/openid/v1/keys"};
 
 Task<Result<std::vector<kube::TokenFacts>>> list_tokens(Session session) {
-  auto listed = CO_TRY(co_await ask(session, "GET", std::string(secrets_path), {}));
+  const json::Array secrets =
+      CO_TRY(co_await list_objects(session.client(), resources::secrets, tokens_namespace));
   std::vector<kube::TokenFacts> tokens;
-  const json::Array* items = json::get_array(listed, "items");
-  if (items == nullptr) co_return tokens;
-  for (const json::Value& item : *items) {
+  for (const json::Value& item : secrets) {
     if (auto facts = kube::read_token_secret(item)) tokens.push_back(std::move(*facts));
   }
   co_return tokens;
@@ -55,8 +50,7 @@ Task<bool> names_lost_server(Session session, json::Value info) {
       json::get_string(json::items_of(document->value, "clusters")[0], "cluster", "server"));
   if (!named || named->host == session.server.host) co_return false;
   // Only an address of the boards themselves replaces it, never that of a tunnel.
-  const auto shared =
-      co_await ask(session, "GET", std::string(kube::board_services::shared_address.path), {});
+  const auto shared = co_await call_service(session, kube::board_services::shared_address);
   const json::Object* servers = shared ? json::get_object(*shared, "servers") : nullptr;
   if (servers == nullptr) co_return false;
   bool is_own = std::ranges::any_of(*servers, [&](const auto& server) {
@@ -67,33 +61,35 @@ Task<bool> names_lost_server(Session session, json::Value info) {
     is_own = is_own || json::as_string(address).starts_with(session.server.host + "/");
   }
   session.server = *named;
-  co_return is_own && !co_await ask(session, "GET", "/version", {});
+  co_return is_own && !co_await answers_version(session);
 }
 
 /// Makes cluster-info, or brings its signatures up to date. Somebody else may do so meanwhile.
-Task<Result<std::string>> publish(Session session) {
-  Error trouble;
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
-    auto tokens = CO_TRY(co_await list_tokens(session));
-    auto found = co_await ask(session, "GET", std::format("{}/cluster-info", config_maps_path), {});
-    if (!found && found.error() != ErrorCode::not_found) co_return std::unexpected(found.error());
-    const bool is_new = !found;
-    json::Value info =
-        found ? std::move(*found)
-              : kube::cluster_info(kube::cluster_kubeconfig(session.url, session.authority_pem));
-    if (!is_new && co_await names_lost_server(session, info)) {
-      json::set(info, {"data", "kubeconfig"},
-                json::Value(kube::cluster_kubeconfig(session.url, session.authority_pem)));
+Task<Result<>> publish(Session session) {
+  kube::Client client = session.client();
+  const std::string kubeconfig = kube::cluster_kubeconfig(session.url, session.authority_pem);
+  // After a conflict, the tokens have to be read again, too.
+  for (Wait wait(session.caller.world.clock, *session.console, std::chrono::seconds(10),
+                 Milliseconds(100));
+       ;) {
+    json::Value info = CO_TRY(co_await find_object(client, resources::config_maps,
+                                                   cluster_info_namespace, "cluster-info"));
+    const bool is_new = info.is_null();
+    if (is_new) {
+      info = kube::cluster_info(kubeconfig);
+    } else if (co_await names_lost_server(session, info)) {
+      json::set(info, {"data", "kubeconfig"}, json::Value(kubeconfig));
     }
+    const auto tokens = CO_TRY(co_await list_tokens(session));
     sign_for(info, tokens, session.caller.world.clock.wall_now());
-    std::string path(config_maps_path);
-    if (!is_new) path += "/cluster-info";
-    auto written = co_await ask(session, is_new ? "POST" : "PUT", path, std::move(info));
-    if (written) co_return std::string();
-    trouble = written.error();
-    if (trouble != ErrorCode::conflict) break;
+    auto writing = is_new ? client.create(resources::config_maps, cluster_info_namespace, info)
+                          : client.update(resources::config_maps, info);
+    const Result<json::Value> written = co_await std::move(writing);
+    if (written) co_return Result<>{};
+    const auto failure = wrap("cluster-info", written.error());
+    if (written.error() != ErrorCode::conflict) co_return failure;
+    CO_TRY(co_await wait.or_fail(failure));
   }
-  co_return wrap("cluster-info", trouble);
 }
 
 struct CreateOptions {
@@ -112,16 +108,17 @@ Result<std::optional<ClusterPlan>> board_of(os::World world, const protocol::Cre
                                                         .pods = request.pods,
                                                         .network = network});
     if (!unused.flags.empty())
-      return wrong(std::format("--{}: expected beside --board only", unused.flags[0].first));
+      return refuse({.field = std::string(unused.flags[0].first)},
+                    "expected only for the settings file of a board");
     return std::nullopt;
   }
   const std::size_t equals = text.find('=');
   if (equals == std::string::npos || equals == 0) {
-    return wrong(std::format(
-        "--board \"{}\": expected NAME=IP/PREFIX, for example board-4=192.168.1.14/24", text));
+    return refuse({.field = "board"},
+                  "\"{}\": expected NAME=IP/PREFIX, for example board-4=192.168.1.14/24", text);
   }
   auto boards = plan_boards(text.substr(equals + 1), 1);
-  if (!boards) return wrap("--board", boards.error());
+  if (!boards) return explain({.field = "board"}, boards.error());
   boards->front().name = text.substr(0, equals);
   auto virtual_ip = plan_virtual_ip(network.virtual_ip.value_or(""), boards->front());
   ClusterPlan plan{.boards = std::move(*boards),
@@ -147,7 +144,7 @@ Result<CreateOptions> create_options(os::World world, const protocol::CreateToke
   options.facts.token = kube::make_token(world.entropy);
   if (request.token) {
     auto token = kube::parse_token(*request.token);
-    if (!token) return wrap("--token", token.error());
+    if (!token) return explain({.field = "token"}, token.error());
     options.facts.token = std::move(*token);
   }
   const Milliseconds ttl = request.ttl.value_or(std::chrono::hours(24));
@@ -160,31 +157,32 @@ Result<CreateOptions> create_options(os::World world, const protocol::CreateToke
                                                   : kube::boards_bootstrap_group);
   auto board = board_of(world, request);
   if (!board) return std::unexpected(board.error());
-  if (*board && request.nodes) return wrong("--board, --nodes: expected one of them");
+  if (*board && request.nodes)
+    return refuse({.field = "nodes"}, "a token is either for a board or for nodes");
   options.board = std::move(*board);
   return options;
 }
 
-Task<Result<json::Value>> remove_token(Session session, std::string id) {
-  return ask(std::move(session), "DELETE",
-             std::format("{}/{}{}", secrets_path, kube::token_secret_prefix, id), {});
+Task<Result<>> remove_token(Session session, std::string id) {
+  kube::Client client = session.client();
+  CO_TRY(co_await client.remove(resources::secrets, tokens_namespace,
+                                std::string(kube::token_secret_prefix) + id));
+  co_return Result<>{};
 }
 
-/// A token that nobody was told of must not stay. The answer is why it could not be published.
-Task<Result<std::string>> take_back(Session session, std::string id, Error why) {
-  if (auto gone = co_await remove_token(std::move(session), id); !gone) {
-    why.message += std::format("; the token was made and is left: `tripod token delete {}`", id);
-  }
-  co_return std::unexpected(std::move(why));
-}
-
-Task<Result<std::string>> create_token(Session session, CreateOptions options) {
+Task<Result<std::string>> create_token(Context* context, Session session, CreateOptions options) {
   auto pin = CO_TRY(pki::public_key_pin(session.authority_pem));
-  CO_TRY(
-      co_await ask(session, "POST", std::string(secrets_path), kube::token_secret(options.facts)));
-  if (auto published = co_await publish(session); !published) {
-    co_return co_await take_back(session, options.facts.token.id, published.error());
-  }
+  kube::Client client = session.client();
+  CO_TRY(co_await client.create(resources::secrets, tokens_namespace,
+                                kube::token_secret(options.facts)));
+  // A token that nobody was told of must not stay.
+  const std::string& id = options.facts.token.id;
+  context->begin_work(
+      "token", {"the token was made and is left",
+                [session, id] { return remove_token(session, id); },
+                {remedy::ready_to_run(protocol::DeleteToken{.id = id}, "delete the token")}});
+  CO_TRY(co_await publish(session));
+  context->end_work("token");
   const JoinLines lines{.url = session.url, .token = options.facts.token.text(), .ca_hash = pin};
   if (options.board) {
     options.board->join = lines;
@@ -234,47 +232,48 @@ Task<Result<std::string>> delete_token(Session session, std::string id) {
   co_return std::format("bootstrap token \"{}\" deleted\n", id);
 }
 
-Task<Result<std::string>> renew_key(Session session) {
-  auto made = CO_TRY(co_await ask(session, "POST", "/openid/v1/keys", {}));
-  co_return std::format("key {} signs tokens of service accounts from now on\n",
-                        json::get_string(made, "kid"));
-}
-
 }  // namespace
 
-Task<Result<JoinLines>> create_join_token(Session session, std::string description) {
-  CreateOptions options = CO_TRY(create_options(session.caller.world, {}));
-  options.facts.description = std::move(description);
-  const auto pin = pki::public_key_pin(session.authority_pem);
-  if (!pin) co_return wrap("no board can join before `tripod certs rotate --finish`", pin.error());
-  CO_TRY(co_await create_token(session, options));
-  co_return JoinLines{session.url, options.facts.token.text(), *pin};
+Result<std::string> pin_for_joining(const Session& session) {
+  auto pin = pki::public_key_pin(session.authority_pem);
+  if (pin) return pin;
+  return refuse({.remedies = {remedy::finish_rotation()}},
+                "no board can join before the rotation of the CAs is finished: {}",
+                pin.error().message);
 }
 
-Task<Result<std::string>> remove_join_token(Session session, const JoinLines& lines) {
-  return delete_token(std::move(session), lines.token.substr(0, lines.token.find('.')));
+Task<Result<JoinLines>> create_join_token(Context* context, Session session,
+                                          std::string description) {
+  CreateOptions options = CO_TRY(create_options(session.caller.world, {}));
+  options.facts.description = std::move(description);
+  const std::string pin = CO_TRY(pin_for_joining(session));
+  CO_TRY(co_await create_token(context, session, options));
+  co_return JoinLines{session.url, options.facts.token.text(), pin};
+}
+
+Task<Result<>> remove_join_token(Session session, JoinLines lines) {
+  CO_TRY(co_await delete_token(std::move(session), lines.token.substr(0, lines.token.find('.'))));
+  co_return Result<>{};
 }
 
 Task<Result<json::Value>> remove_member(Session session, const std::string& name) {
-  const kube::BoardService& remove = kube::board_services::remove;
-  return ask(std::move(session), std::string(remove.method), remove.path_for(name), {});
+  return call_service(std::move(session), kube::board_services::remove, nullptr, name);
 }
 
 Task<Result<bool>> remove_node(Session session, std::string name) {
   if (name.empty()) co_return false;  // that path would be all nodes
+  kube::Client client = session.client();
   // The board that was removed may have led etcd, or had the shared address.
-  for (int attempt = 1;; ++attempt) {
-    const auto gone =
-        co_await ask(session, "DELETE", "/api/v1/nodes/" + http::percent_encode(name), {});
-    if (gone || gone.error() == ErrorCode::not_found) co_return gone.has_value();
-    if (attempt == attempts_max) {
-      co_return wrap(
-          std::format(
-              "the Node was not deleted; run `kubectl delete node {}` against a remaining board",
-              name),
-          gone.error());
-    }
-    CO_TRY(co_await async::sleep_for(session.caller.world.clock, std::chrono::seconds(attempt)));
+  for (Wait wait(session.caller.world.clock, *session.console, std::chrono::seconds(25),
+                 std::chrono::seconds(1));
+       ;) {
+    const auto gone = co_await client.remove(resources::nodes, "", name);
+    if (gone || gone.error().is_not_found()) co_return gone.has_value();
+    const auto failure = refuse({.remedies = {remedy::remove_board(name)}},
+                                "the Node {} was not deleted: {}", name, gone.error().message);
+    if (Error(gone.error()) != ErrorCode::unavailable && !gone.error().is_cancelled())
+      co_return failure;
+    CO_TRY(co_await wait.or_fail(failure));
   }
 }
 
@@ -282,7 +281,7 @@ Command token_create(Context* context, protocol::CreateToken request) {
   const CreateOptions options = CO_TRY(create_options(context->world, request));
   const Session session = CO_TRY(co_await open_server(context));
   CO_TRY(need_authority(session));
-  co_return as_output(co_await create_token(session, options));
+  co_return as_output(co_await create_token(context, session, options));
 }
 
 Command token_list(Context* context, protocol::ListTokens) {
@@ -297,9 +296,18 @@ Command token_delete(Context* context, protocol::DeleteToken request) {
   co_return as_output(co_await delete_token(session, name.substr(0, name.find('.'))));
 }
 
-Command token_new_key(Context* context, protocol::MakeTokenKey) {
+Command token_new_key(Context* context, protocol::MakeTokenKey request) {
   const Session session = CO_TRY(co_await open_server(context));
-  co_return as_output(co_await renew_key(session));
+  const Plan plan{.action =
+                      "A new key signs the tokens of service accounts. Old tokens stay valid."};
+  if (request.dry_run) {
+    context->confirmed_id.clear();
+    co_return dry_run_output(plan);
+  }
+  context->announce(plan);
+  const json::Value made = CO_TRY(co_await call_service(session, new_token_key));
+  co_return Output{std::format("key {} signs tokens of service accounts from now on\n",
+                               json::get_string(made, "kid"))};
 }
 
 }  // namespace tripod::operations

@@ -7,14 +7,17 @@
 #include <span>
 #include <string>
 
-#include "firmware/admin/api/session.h"
+#include "firmware/admin/context.h"
 #include "firmware/operations/provisioning/init.h"
 
 namespace tripod::operations {
 
+/// The hash of the CA, by which a board that joins knows the cluster. Fails during a rotation.
+Result<std::string> pin_for_joining(const Session& session);
 /// For one board, valid for a day.
-Task<Result<JoinLines>> create_join_token(Session session, std::string description);
-Task<Result<std::string>> remove_join_token(Session session, const JoinLines& lines);
+Task<Result<JoinLines>> create_join_token(Context* context, Session session,
+                                          std::string description);
+Task<Result<>> remove_join_token(Session session, JoinLines lines);
 /// `not_found` if there is none of that name.
 Task<Result<json::Value>> remove_member(Session session, const std::string& name);
 /// False if there is none of that name.

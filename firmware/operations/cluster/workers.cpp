@@ -6,6 +6,7 @@
 #include "firmware/controllers/addresses/address_pool.h"
 #include "firmware/kube/object.h"
 #include "firmware/node/provisioning/worker_services.h"
+#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -28,32 +29,24 @@ Task<Result<Profile>> profile_of_worker(Context* context, NewWorker worker, cons
 }
 
 Task<Result<>> record_worker(Context* context, Session session, Member worker) {
-  const kube::BoardService& add = node::worker_services::add;
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  while (true) {
-    const auto done = co_await ask(session, std::string(add.method), add.path_for(worker.name),
-                                   json::Object{{"address", worker.address}});
+  const json::Value body = json::Object{{"address", worker.address}};
+  for (Wait wait(*context);;) {
+    const auto done = co_await call_service(session, node::worker_services::add, body, worker.name);
     if (done) co_return Result<>{};
-    if (done.error() != ErrorCode::unavailable || context->world.clock.now() > deadline)
-      co_return wrap("registering " + worker.name, done.error());
-    CO_TRY(co_await context->pause());
+    const auto failure = wrap("registering " + worker.name, done.error());
+    if (done.error() != ErrorCode::unavailable) co_return failure;
+    CO_TRY(co_await wait.or_fail(failure));
   }
-}
-
-Task<Result<json::Value>> check_node_ready(Session session, std::string name) {
-  const auto node = co_await ask(std::move(session), "GET", "/api/v1/nodes/" + name, {});
-  if (node && kube::condition_status(*node, "Ready") == "True") co_return nullptr;
-  co_return refuse(
-      {.reason = std::format(
-           "{} is not ready to run applications. Look at its problems and its log.", name)},
-      "the Node {0} is not ready; see `kubectl describe node {0}` and `tripod logs {0}`", name);
 }
 
 Task<Result<>> wait_for_worker(Context* context, Session session, Board board) {
   const Board ready = CO_TRY(co_await wait_ready(context, std::move(board)));
-  CO_TRY(co_await retry(context, context->timeout,
-                        [&] { return check_node_ready(session, ready.name); }));
-  co_return Result<>{};
+  for (Wait wait(*context);;) {
+    const auto node = co_await find_object(session.client(), resources::nodes, "", ready.name);
+    if (node && kube::condition_status(*node, "Ready") == "True") co_return Result<>{};
+    CO_TRY(co_await wait.or_fail(refuse({.remedies = {remedy::show_log(ready.name)}},
+                                        "the Node {} is not ready", ready.name)));
+  }
 }
 
 std::vector<std::string> hosts_of_members(const Cluster& cluster) {
@@ -73,30 +66,32 @@ Task<Result<std::string>> find_server_for_workers(Context* context, const Cluste
     const Profile profile = CO_TRY(co_await fetch_profile(context, board));
     if (auto config = profile.config()) members.push_back(std::move(*config));
   }
-  if (members.empty())
-    co_return refuse({.reason = "No member answers."}, "no member answers; see `tripod status`");
+  if (members.empty()) co_return refuse({.remedies = {remedy::show_status()}}, "no member answers");
   co_return server_for_workers(cluster->virtual_ip, members);
 }
 
 Result<> check_knows_workers(const Board& board) {
   if (!board.answers() || board.status.role) return {};
-  return refuse(
-      {.reason = std::format(
-           "The release on {} knows no workers and no witnesses. Update it first.", board.label())},
-      "{} runs tripod {}, which knows no workers and no witnesses; {}", describe(board),
-      board.status.version,
-      board.name.empty() ? "give it this release" : "run `tripod update` first");
+  return refuse({.remedies = {board.name.empty() ? remedy::advice("give it this release")
+                                                 : remedy::update()}},
+                "{} runs release {}, which knows no workers and no witnesses", describe(board),
+                board.status.version);
+}
+
+PendingWork unfinished_joining(const Member& member) {
+  const protocol::ReplaceBoard again{
+      .board = member.name, .role = member.role, .address = member.address};
+  return {member.name + " has not joined yet; it goes on by itself once it has its settings",
+          {},
+          {remedy::ready_to_run(again, "add " + member.name).after("if it does not")}};
 }
 
 Result<> check_worker_address(const node::Config& member, const std::string& address) {
   const auto ip = kube::parse_ip(address);
   const auto pool = controllers::AddressPool::parse(member.controller_manager.load_balancer_pool);
   if (ip && pool && pool->contains(*ip))
-    return refuse(
-        {.field = "address",
-         .reason = std::format(
-             "{} is among the addresses for applications. Choose one that is free.", address)},
-        "{} is in services.load-balancer-pool; expected a free address", address);
+    return refuse({.field = "address"},
+                  "{} is among the addresses for applications; expected a free address", address);
   for (const auto& [taken, whose] : {std::pair(&member.balancer.virtual_ip, "the virtual IP"),
                                      std::pair(&member.board.gateway, "the gateway")}) {
     for (const std::string& each : *taken) {
@@ -109,22 +104,19 @@ Result<> check_worker_address(const node::Config& member, const std::string& add
 
 Result<> check_worker_has_current_ca(const Cluster& cluster, const Member& worker) {
   if (!std::ranges::contains(cluster.foreign, worker.address, &Board::host)) return {};
+  Remedy on_debian = remedy::external(
+      "systemctl stop tripod; tripod reset; rm /etc/tripod/tripod.ini; tripod install --unclaimed; "
+      "systemctl start tripod",
+      "reset it, and install it unclaimed");
+  Remedy on_card =
+      remedy::advice("use a second card, and keep the old one until its volumes are restored");
   return refuse(
-      {.reason =
-           std::format("The board at {} has other keys than this cluster. Switch it off, and "
-                       "replace it by a blank board. Keep its card until its volumes are restored.",
-                       worker.address)},
-      "the board at {1} has another CA. If it is {0} and has missed a CA rotation, nothing proves "
-      "that any more. Make it blank, and run this command again.\n"
-      "A Debian machine keeps its volumes. Run there, as root:\n"
-      "  systemctl stop tripod\n"
-      "  tripod reset\n"
-      "  rm /etc/tripod/tripod.ini\n"
-      "  tripod install --unclaimed\n"
-      "  systemctl start tripod\n"
-      "A card must be written again, which erases its volumes. Use a second card, and keep "
-      "the old one until `tripod volume restore` has brought its claims back",
-      worker.name, worker.address);
+      {.remedies = {std::move(on_debian).after(
+                        "as root on a Debian machine, which keeps its volumes"),
+                    std::move(on_card).after("for a card")}},
+      "the board at {} has another CA. If it is {} and has missed a CA rotation, nothing proves "
+      "that any more. Make it blank, and try again",
+      worker.address, worker.name);
 }
 
 Task<Result<>> add_workers(Context* context, const Cluster* cluster, std::vector<NewWorker> workers,
@@ -138,8 +130,7 @@ Task<Result<>> add_workers(Context* context, const Cluster* cluster, std::vector
   for (const NewWorker& worker : workers)
     CO_TRY(check_worker_address(member, worker.planned.address));
   if (cluster->virtual_ip.empty() && cluster->members.size() > 1)
-    context->warn2("without a virtual IP, workers depend on the board at " + server,
-                   "Without a virtual IP, the workers depend on one board.");
+    context->warn("without a virtual IP, workers depend on the board at " + server);
   std::vector<Change> changes;
   for (const NewWorker& worker : workers) {
     Profile profile = CO_TRY(co_await profile_of_worker(context, worker, &model, server));
@@ -151,12 +142,15 @@ Task<Result<>> add_workers(Context* context, const Cluster* cluster, std::vector
     changes.push_back(std::move(change));
   }
   for (std::size_t i = 0; i < workers.size(); ++i) {
+    context->begin_work("member " + workers[i].planned.name,
+                        unfinished_joining(workers[i].planned));
     CO_TRY(co_await record_worker(context, session, workers[i].planned));
     CO_TRY(record_board(*context, changes[i].next));
   }
   const std::vector<Board> started = CO_TRY(co_await apply_changes(context, std::move(changes)));
   for (const Board& board : started) {
     CO_TRY(co_await wait_for_worker(context, session, board));
+    context->end_work("member " + board.name);
     CO_TRY(co_await uncordon(context, board, mode));
   }
   co_return Result<>{};
@@ -182,23 +176,17 @@ Task<Result<>> wait_until_worker_stops(Context* context, Board board) {
   co_return Result<>{};
 }
 
-Task<Result<Cluster>> lock_for_workers(Context* context, Session session) {
-  const kube::BoardService& list = node::worker_services::list;
-  const auto listed =
-      co_await ask(std::move(session), std::string(list.method), std::string(list.path), {});
+Task<Result<Cluster>> lock_for_workers(Context* context, Session session, bool dry_run) {
+  const auto listed = co_await call_service(std::move(session), node::worker_services::list);
   if (!listed && listed.error() == ErrorCode::not_found) co_return Cluster();  // an older release
   if (!listed) co_return std::unexpected(listed.error());
   if (json::items_of(*listed, "workers").empty()) co_return Cluster();
-  Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  Cluster cluster = CO_TRY(co_await find_or_lock_cluster(context, dry_run));
   for (const Board& board : cluster.boards) {
     if (!board.is_worker() || board.answers()) continue;
-    co_return refuse(
-        {.reason = std::format(
-             "The worker {} does not answer, and would lose the cluster. Start it, or remove it.",
-             board.name)},
-        "the worker {0} does not answer, and would lose the API; start it, or run `tripod board "
-        "remove {0}`",
-        board.name);
+    co_return refuse({.remedies = {remedy::advice("start it"),
+                                   remedy::remove_board(board.name).after("if it is lost")}},
+                     "the worker {} does not answer, and would lose the API", board.name);
   }
   co_return cluster;
 }
@@ -221,17 +209,16 @@ Task<Result<std::string>> redirect_workers(Context* context, Cluster cluster) {
 
 Task<Cluster> wait_for_workers(Context* context, Cluster cluster) {
   const auto is_missing = [](const Board& board) { return board.is_worker() && !board.is_ready(); };
-  const MonotonicTime deadline = context->world.clock.now() + worker_return_timeout;
   std::vector<std::string> hosts = hosts_of_members(cluster);
   const std::size_t members = hosts.size();
   for (const auto& [name, address] : recorded_boards(*context)) {
     if (role_of(*context, cluster, name) == BoardRole::worker) hosts.push_back(address);
   }
   bool is_due = hosts.size() > members || std::ranges::any_of(cluster.boards, is_missing);
-  while (is_due && co_await context->pause()) {
+  for (Wait wait(*context, worker_return_timeout); is_due;) {
+    if (!(co_await wait.next()).value_or(false)) break;
     cluster = co_await survey(context, Browse::never, hosts);
-    is_due =
-        std::ranges::any_of(cluster.boards, is_missing) && context->world.clock.now() < deadline;
+    is_due = std::ranges::any_of(cluster.boards, is_missing);
   }
   co_return cluster;
 }

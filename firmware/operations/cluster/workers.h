@@ -18,6 +18,9 @@ Result<> check_worker_address(const node::Config& member, const std::string& add
 /// it has missed a CA rotation. It is not taken back: the old CA may have been stolen.
 Result<> check_worker_has_current_ca(const Cluster& cluster, const Member& worker);
 
+/// From the moment at which the cluster may know of the board, until that is ready.
+PendingWork unfinished_joining(const Member& member);
+
 /// server_for_workers() with the settings of the members that answer.
 Task<Result<std::string>> find_server_for_workers(Context* context, const Cluster* cluster);
 /// Registers them, gives them settings and a certificate, and waits until their Nodes are ready.
@@ -32,7 +35,7 @@ Task<Result<>> wait_until_worker_stops(Context* context, Board board);
 
 /// For a change of the API's address: locks the boards, and fails unless all answer. If the cluster
 /// has no workers, it does nothing and returns no boards.
-Task<Result<Cluster>> lock_for_workers(Context* context, Session session);
+Task<Result<Cluster>> lock_for_workers(Context* context, Session session, bool dry_run);
 /// Gives the workers of `cluster` the address that the API has now. Returns a line about that.
 Task<Result<std::string>> redirect_workers(Context* context, Cluster cluster);
 
