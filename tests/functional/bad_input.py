@@ -90,7 +90,7 @@ def test_boards_that_cannot_be_planned(t):
     for words, said in ((["--board", "Board_4=192.168.1.14/24"], "expected a name of letters, digits"),
                         (["--board", "board-4=192.168.1.14/24", "--gateway", "router"],
                          'gateway = "router": "router": expected an IP address'),
-                        (["--gateway", "192.168.1.1"], "--gateway: expected beside --board only")):
+                        (["--gateway", "192.168.1.1"], "--gateway: expected only for the settings file of a board")):
         done = tripod(t, "token", "create", *words)
         assert done.code != 0 and said in done.err, done
     done = tripod(t, "token", "create", "--board", "board-4=192.168.1.14")

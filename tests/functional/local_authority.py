@@ -65,7 +65,7 @@ def test_a_replacement_reaches_a_board_that_was_off(t):
     lab.stolen = authority(lab)
     lab.cut_power(1)
     lab.refused("does not answer", "certs", "local-ca", "--console=cluster", "--yes")
-    lab.refused("only one of", "certs", "local-ca", "--repair", "--replace")
+    lab.refused("only one change", "certs", "local-ca", "--repair", "--replace")
     lab.tripod("certs", "local-ca", "--replace", "--yes")
     obstacle = lab.boards[0].data / "pki/console.json.new"  # a file is written under this name first
     obstacle.mkdir()

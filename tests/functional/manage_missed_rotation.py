@@ -26,7 +26,7 @@ def test_the_printed_steps_bring_it_back_with_its_volumes(t):
     lab.wait_discovered(2, None)
     advice = lab.refused("has missed a CA rotation", "board", "replace", "board-2", "--yes").err
     service = {"systemctl stop tripod": worker.stop, "systemctl start tripod": worker.start}
-    for step in re.findall(r"(?m)^  (.+)", advice):
+    for step in re.findall(r"keeps its volumes: (.+)", advice)[0].split("; "):
         if step in service:
             service[step]()
         else:

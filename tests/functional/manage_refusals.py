@@ -147,7 +147,7 @@ def test_a_removed_board_blocks_nothing(t):
     direct = lab.home / "board-3.conf"
     direct.write_text(re.sub(r"server: \S+", f"server: https://{lab.address(3)}:6444", (lab.home / "admin.conf").read_text()))
     removed = lab.until("it is removed", lambda: lab.tripod("board", "remove", "board-3", "--kubeconfig", direct))
-    assert "was not deleted" not in removed.out, "another board does the removal, so the Node can be deleted afterwards"
+    assert "was not deleted" not in removed.err, "another board does the removal, so the Node can be deleted afterwards"
     lab.wait_problem("tripod board replace board-3")
     lab.refused("no quorum", "certs", "rotate", "--yes")
     assert not list(lab.pki.glob("next-*"))

@@ -107,7 +107,7 @@ def test_a_worker_is_added_removed_and_replaced(t):
     lab.wait_discovered(1)
     added = lab.tripod("board", "add", "--yes", "-o=json").json()
     assert (added["name"], added["role"], added["address"]) == ("board-5", "worker", lab.address(5)) and "board-5" in nodes(lab)
-    lab.refused("first run: tripod board reset board-5", "board", "replace", "board-5", "--role", "member", "--yes")
+    lab.refused("tripod board reset board-5", "board", "replace", "board-5", "--role", "member", "--yes")
     removed = lab.tripod("board", "remove", "board-5", "-o=json").json()
     assert removed["workerRemoved"] and removed["nodeDeleted"] and not removed["memberRemoved"], removed
     lab.wait_problem("tripod board replace board-5")

@@ -17,7 +17,7 @@ def send(t, file, *flags):
 def test_what_cannot_be_imported_is_refused_with_a_reason(t):
     noise = t.write("noise.tar", "this is no archive\n" * 100_000)
     for arguments, expected in (([noise], "was not imported on\nboard-1: "), ([noise, "--nodes", "far"], 'nodes "far" not found'),
-                                ([t.folder / "none.tar"], "none.tar"), ([noise, "--dir", t.folder], "--dir is for this machine")):
+                                ([t.folder / "none.tar"], "none.tar"), ([noise, "--dir", t.folder], "--dir: a folder is for this machine")):
         done = send(t, *arguments)
         assert done.code != 0 and expected in done.err, done
     assert not list((t.cluster.board(1).data / "kubelet").glob("*.tar"))
