@@ -44,7 +44,9 @@ Result<std::string> serve_console(linux_os::Machine& machine,
   const auto start = [&](operations::Context* context) {
     return console::run_server(context, &machine.loop(), request);
   };
-  return TRY(run_operation(machine, protocol::RunConsoleServer::command, {}, start)).text;
+  return TRY(run_operation(machine, protocol::request_type<protocol::RunConsoleServer>(), {},
+                           start))
+      .text;
 }
 
 constexpr CommandRow local_rows[] = {

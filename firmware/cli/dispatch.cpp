@@ -1,20 +1,21 @@
 #include "firmware/cli/dispatch.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 
 #include "firmware/admin/execute.h"
 #include "firmware/cli/arguments.h"
 #include "firmware/cli/completion.h"
+#include "firmware/cli/error_text.h"
 #include "firmware/cli/help.h"
 #include "firmware/cli/loop_task.h"
+#include "firmware/cli/terminal.h"
 #include "firmware/management/commit.h"
 #include "firmware/management/version.h"
-#include "platform/async/sync.h"
+#include "firmware/protocol/requests/export.h"
+#include "firmware/protocol/requests/import.h"
 #include "platform/base/text.h"
-#include "platform/boards/system/host.h"
 #include "platform/boards/system/host_services.h"
+#include "platform/linux/signals.h"
 
 namespace tripod::cli {
 namespace {
@@ -22,31 +23,24 @@ namespace {
 using operations::Output;
 using operations::printable;
 
-void put(std::FILE* to, std::string_view text) {
-  std::ignore = std::fwrite(text.data(), 1, text.size(), to);
-  std::ignore = std::fflush(to);
+/// A job of the console must survive the SIGTERM of a reboot as it is, because it is resumed.
+std::vector<int> interrupting_signals(std::string_view command) {
+  if (command == protocol::RunConsoleJob::command) return {SIGINT};
+  return {SIGINT, SIGTERM, SIGHUP};
 }
 
-class Terminal final : public operations::Console {
- public:
-  explicit Terminal(os::Lane& lane) : lane_(lane) {}
+/// As in the releases, on whose exit codes scripts may depend.
+bool ends_by_signal(std::string_view command) {
+  return command != protocol::Export::command && command != protocol::Import::command;
+}
 
-  void progress(std::string_view line) override { put(stderr, printable(line) + "\n"); }
-  void write(std::string_view bytes) override { put(stdout, bytes); }
-  bool is_open() const override { return std::ferror(stdout) == 0; }
-  bool is_interactive() const override { return boards::has_terminal(); }
-  /// The loop goes on meanwhile, or the boards would take the command for dead.
-  Task<bool> ask() override {
-    put(stderr, "Type yes to continue: ");
-    return async::run_on(lane_, [] {
-      std::array<char, 16> line{};
-      return std::fgets(line.data(), line.size(), stdin) != nullptr && trim(line.data()) == "yes";
-    });
-  }
-
- private:
-  os::Lane& lane_;
-};
+Output report_failure(const CommandRow& row, const Error& error) {
+  const AnyRequest request = row.type.make();
+  const ErrorDetails details = operations::details_of(error);
+  complain(std::format("{}: {}", row.name(), headline(error.message, details, request.fields())));
+  put(stderr, advice_lines(details, request.fields()));
+  return {.text = "", .json = error_json(error, request.fields()), .exit_code = exit_failure};
+}
 
 bool prints_json(const CommandRow& row) {
   return std::ranges::any_of(row.type.make().fields(), is_output_format);
@@ -63,7 +57,7 @@ Result<Output> perform(const CommandRow& row, const protocol::CommandLine& line)
   const auto machine = linux_os::Machine::create(LogLevel::error);
   if (const LocalCommand* local = std::get_if<LocalCommand>(&row.run))
     return operations::as_output((*local)(*machine, request));
-  return run_operation(*machine, row.name(), request.common(), [&](operations::Context* context) {
+  return run_operation(*machine, row.type, request.common(), [&](operations::Context* context) {
     return std::get<operations::Operation>(row.run)(context, request);
   });
 }
@@ -79,16 +73,14 @@ int run_row(const CommandRow& row, std::string_view program, std::span<const std
   }
   for (const std::string& warning : parsed->warnings) print_warning(warning);
   auto output = perform(row, parsed->line);
-  if (!output) {
-    const std::string message = printable(output.error().message);
-    output = Output{"", json::Object{{"error", message}},
-                    complain(std::format("{}: {}", row.name(), message))};
-  }
+  if (!output) output = report_failure(row, output.error());
   if (output->json.is_null()) output->json = json::Object{{"message", trim(output->text)}};
   const bool as_json = prints_json(row) &&
                        std::ranges::contains(parsed->line.flags,
                                              std::pair<std::string, std::string>("output", "json"));
   put(stdout, as_json ? json::serialize(output->json) + "\n" : printable(output->text));
+  put(stderr, advice_lines({.remedies = output->remedies}, {}));
+  if (ends_by_signal(row.name())) linux_os::raise_interrupting_signal();
   return output->exit_code;
 }
 
@@ -121,18 +113,19 @@ int dispatch(std::string_view program, std::span<const std::string> arguments) {
 }
 
 Result<Output> run_operation(
-    linux_os::Machine& machine, std::string_view name, const protocol::CommonOptions& options,
+    linux_os::Machine& machine, const protocol::RequestType& type,
+    const protocol::CommonOptions& options,
     const std::function<operations::Command(operations::Context*)>& start) {
   const Milliseconds timeout = options.timeout.value_or(std::chrono::minutes(5));
   if (timeout < std::chrono::seconds(5) || timeout > std::chrono::hours(1))
-    return operations::refuse("--timeout: expected 5s to 1h");
-  Terminal terminal(machine.world().log_lane);
+    return operations::refuse({.field = "timeout"}, "expected 5s to 1h");
+  Terminal terminal(machine, type, interrupting_signals(type.command));
   boards::HostServices host(machine.loop());
   operations::Context context{host,     machine.world(),
-                              terminal, std::string(name),
+                              terminal, std::string(type.command),
                               options,  std::chrono::floor<std::chrono::seconds>(timeout)};
   TRY(context.use_credentials(kube::Kubeconfig()));
-  return run_task(machine, operations::execute(&context, start(&context)));
+  return run_task(machine, terminal.scope(), operations::execute(&context, start(&context)));
 }
 
 void print_warning(std::string_view message) {

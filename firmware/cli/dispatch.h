@@ -13,7 +13,8 @@ inline constexpr int exit_usage = 2;
 int dispatch(std::string_view program, std::span<const std::string> arguments);
 /// Runs an operation on the machine's loop, with the terminal as its console.
 Result<operations::Output> run_operation(
-    linux_os::Machine& machine, std::string_view name, const protocol::CommonOptions& options,
+    linux_os::Machine& machine, const protocol::RequestType& type,
+    const protocol::CommonOptions& options,
     const std::function<operations::Command(operations::Context*)>& start);
 
 void print_warning(std::string_view message);

@@ -18,12 +18,17 @@ Task<void> store(Task<Result<T>> task, Result<T>* out, linux_os::Loop* loop) {
 
 /// Runs the loop until the task has ended.
 template <typename T>
-Result<T> run_task(linux_os::Machine& machine, Task<Result<T>> task) {
+Result<T> run_task(linux_os::Machine& machine, Scope& scope, Task<Result<T>> task) {
   Result<T> result = fail(ErrorCode::cancelled, "interrupted");
-  Scope scope(machine.loop());
   scope.spawn(detail::store(std::move(task), &result, &machine.loop()));
   machine.loop().run();  // not at all when the task has ended already
   return result;
+}
+
+template <typename T>
+Result<T> run_task(linux_os::Machine& machine, Task<Result<T>> task) {
+  Scope scope(machine.loop());
+  return run_task(machine, scope, std::move(task));
 }
 
 }  // namespace tripod::cli

@@ -1,6 +1,7 @@
 #include "firmware/console/handler.h"
 
 #include "firmware/admin/consoles/console_access.h"
+#include "firmware/admin/error_report.h"
 #include "firmware/console/access/request_origin.h"
 #include "firmware/console/cluster_login.h"
 #include "firmware/console/pages.h"
@@ -58,14 +59,12 @@ http::Response json_response(int status, const json::Value& body) {
   return make_response(status, "application/json", json::serialize(body));
 }
 
-http::Response error_response(const Error& error, const ExplanationScope& explanations) {
+http::Response error_response(const Error& error) {
   int status = error == ErrorCode::exhausted ? 429 : 500;
   for (const auto& [code, number] : management::http_statuses) {
     if (error == code) status = number;
   }
-  Explanation shown = explanations.find(error);
-  shown.reason = operations::printable(shown.reason);
-  return json_response(status, json::write_fields(shown));
+  return json_response(status, json::write_fields(operations::report_of(error)));
 }
 
 /// The page would take another board's 401 for the end of its session on this board.
@@ -118,6 +117,7 @@ const Handler::Route* Handler::find_route(const http::RequestHead& head) {
       {"GET /api/settings", Access::session, &Handler::get_settings},
       {"POST /api/settings/preview", Access::session, &Handler::post_settings_preview},
       {"POST /api/query", Access::session, &Handler::post_query},
+      {"POST /api/plan", Access::session, &Handler::post_plan},
       {"POST /api/kubeconfig", Access::session, &Handler::post_kubeconfig},
       {"POST /api/kit", Access::session, &Handler::post_kit},
       {"POST /api/uploads", Access::session, &Handler::post_upload_plan},
@@ -156,12 +156,10 @@ bool Handler::is_idle() {
 
 Task<void> Handler::handle(std::unique_ptr<http::Exchange> exchange) {
   ++open_requests_;
-  ExplanationScope explanations;
   const auto answer = co_await route(exchange.get());
   if (!answer || !answer->is_null())
-    std::ignore =
-        co_await send(exchange.get(), answer ? json_response(200, *answer)
-                                             : error_response(answer.error(), explanations));
+    std::ignore = co_await send(
+        exchange.get(), answer ? json_response(200, *answer) : error_response(answer.error()));
   CHECK(open_requests_ > 0);
   --open_requests_;
   last_request_ = board_.world.clock.now();
@@ -248,14 +246,26 @@ Task<Result<std::shared_ptr<Handler::ClusterView>>> Handler::cluster_view() {
   auto view = std::make_shared<ClusterView>(board_.process, state.credentials.id(), login_id,
                                             now + cluster_login_lifetime);
   view->context.pool = &pool_;
+  view->context.api_transports = transports_.emplace_back(operations::make_api_transports());
+  co_await close_unused_transports();
   operations::Cluster cluster = CO_TRY(co_await log_in_on_board(&view->context, &board_, &poller_));
   view->data.emplace(view->context, poller_, std::move(cluster));
   view_ = view;
   co_return view;
 }
 
+Task<void> Handler::close_unused_transports() {
+  // Other requests change the list while this one waits.
+  const auto unused =
+      std::ranges::partition(transports_, [](const auto& each) { return each.use_count() > 1; });
+  const std::vector closing(unused.begin(), unused.end());
+  transports_.erase(unused.begin(), unused.end());
+  for (const auto& each : closing) co_await operations::close_api_transports(each);
+}
+
 Task<void> Handler::close() {
   co_await poller_.close();
+  for (const auto& each : transports_) co_await operations::close_api_transports(each);
   co_await pool_.close();
 }
 

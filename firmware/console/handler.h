@@ -46,6 +46,8 @@ class Handler final : public http::Handler {
   /// The same request, for the console of `board`.
   static http::RequestHead head_for(const Request& request, const operations::Board& board);
   Task<Result<std::shared_ptr<ClusterView>>> cluster_view();
+  /// Closes the connections of the views that nobody uses any more.
+  Task<void> close_unused_transports();
   static Answer send(http::Exchange* exchange, http::Response response);
   void audit(const Request& request, const std::string& text) const;
 
@@ -65,6 +67,7 @@ class Handler final : public http::Handler {
   Answer get_settings(Request* request);
   Answer post_settings_preview(Request* request);
   Answer post_query(Request* request);
+  Answer post_plan(Request* request);
   Answer post_kubeconfig(Request* request);
   Answer post_kit(Request* request);
   Answer post_upload_plan(Request* request);
@@ -88,6 +91,7 @@ class Handler final : public http::Handler {
   operations::ConnectionPool pool_;
   operations::ClusterPoller poller_{board_.world};
   std::shared_ptr<ClusterView> view_;
+  std::vector<std::shared_ptr<operations::ApiTransports>> transports_;  // one for each view
   int open_requests_ = 0;
   MonotonicTime last_request_;
 };

@@ -9,9 +9,6 @@ namespace tripod::console {
 using management::ConsoleMode;
 using operations::Context;
 using operations::explain;
-using operations::Explanation;
-using operations::ExplanationScope;
-using operations::fail_with;
 using operations::refuse;
 using operations::text_at;
 
@@ -25,6 +22,7 @@ struct LocalBoard {
         run(std::move(own_run)) {
     // A busy board is slow at its handshakes with all the others, and must not take them for dead.
     process.connect_timeout = std::chrono::seconds(14);
+    process.refuses_doubtful_input = true;
   }
 
   management::ConsoleState state() const {

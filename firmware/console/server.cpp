@@ -8,6 +8,7 @@
 #include "firmware/console/jobs/uploads.h"
 #include "firmware/console/programs.h"
 #include "firmware/management/identity.h"
+#include "platform/async/sync.h"
 #include "platform/linux/net/socket_activation.h"
 #include "platform/pki/authority.h"
 #include "platform/tls/stream.h"
@@ -114,7 +115,7 @@ operations::Command run_server(Context* context, linux_os::Loop* loop,
   while (accepting) {
     if (!is_plain) jobs.poll();
     if ((!jobs.is_running() && handler.is_idle() && plain_handler.is_idle()) ||
-        !co_await context->pause())
+        !co_await async::sleep_for(world.clock, std::chrono::seconds(1)))
       break;
   }
   if (accepting) accepting->reset();

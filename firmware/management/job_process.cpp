@@ -9,6 +9,7 @@ namespace tripod::management {
 namespace {
 
 constexpr std::size_t output_tail_bytes = 4096;
+constexpr int signal_interrupt = 2;
 
 }  // namespace
 
@@ -42,6 +43,11 @@ void JobProcess::poll() {
 void JobProcess::kill(std::string reason) {
   kill_reason_ = std::move(reason);
   if (child_) child_->signal(boards::signal_kill);
+}
+
+void JobProcess::interrupt(std::string reason) {
+  kill_reason_ = std::move(reason);
+  if (child_) child_->signal(signal_interrupt);
 }
 
 void JobProcess::on_end(const boards::ChildEnd& end) {

@@ -24,6 +24,8 @@ class JobProcess {
   /// To be called now and then. Kills a job that is stuck.
   void poll();
   void kill(std::string reason);
+  /// Sends SIGINT, which a job may catch in order to clean up.
+  void interrupt(std::string reason);
   /// Of the job that runs, or else of the last one.
   const JobReport& report() const { return report_; }
 

@@ -13,7 +13,8 @@ set(files
   pages/boards/logs.js pages/history.js pages/login.js pages/network/addresses.js pages/network/move.js
   pages/overview.js pages/settings.js pages/setup.js pages/updates.js pages/workloads.js
   styles/base.css styles/content.css styles/forms.css styles/layout.css
-  views/addresses.js views/backup_server.js views/board_tiles.js views/pauses.js views/pods.js views/problems.js
+  views/addresses.js views/backup_server.js views/board_tiles.js views/pauses.js views/plan.js
+  views/pods.js views/problems.js
   views/shell.js views/trust.js views/verdicts.js)
 foreach(name ${files})
   file(READ static/${name} content)

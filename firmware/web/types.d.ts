@@ -242,6 +242,14 @@ interface Failure {
   field?: string;
   /** The switch with which the operation would go on. */
   override?: string;
+  remedies?: Remedy[];
+}
+
+interface Plan {
+  action: string;
+  losses: {text: string}[];
+  pauses: {text: string}[];
+  notes: string[];
 }
 
 interface Step {
@@ -274,6 +282,11 @@ interface Job {
   flags?: Record<string, string>;
   steps?: Step[];
   warnings?: string[];
+  /** For the warning with the same index. */
+  warningRemedies?: (Remedy[] | null)[];
+  plan?: Plan;
+  stopping?: boolean;
+  remedies?: Remedy[];
   failure?: Failure;
   result?: any;
 }

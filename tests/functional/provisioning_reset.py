@@ -31,8 +31,8 @@ def test_it_asks_and_takes_no_for_an_answer(t):
     board.stop()
     for answer in ("", "no\n", "y\n"):
         done = reset(t, board, stdin=answer, check=False)
-        assert done.code != 0 and "nothing was removed" in done.err, done
-        assert str(board.data / "etcd") in done.out and "Type yes" in done.out, done
+        assert done.code != 0 and "nothing was changed" in done.err, done
+        assert str(board.data / "etcd") in done.err and "Type yes" in done.err, done
     assert (board.data / "etcd/raft.db").exists()
     assert members(t) == ["board-1", "board-2", "board-3"]
 

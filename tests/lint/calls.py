@@ -23,7 +23,8 @@ HEADERS = [
 HEADER_EXCEPTIONS = {("firmware/cli/cli.cpp", "signal.h"), ("tools/hollow-node/main.cpp", "csignal"),
                      ("platform/tls/aead.cpp", "mutex")}
 # `operator new` has no object that could hold what its thread keeps. Neither has a signal handler, or a function of mbedTLS.
-MAY_HAVE_GLOBALS = ("platform/linux/allocation.cpp", "platform/linux/crash/crash_file.cpp", "platform/tls/aead.cpp")
+MAY_HAVE_GLOBALS = ("platform/linux/allocation.cpp", "platform/linux/crash/crash_file.cpp", "platform/linux/signals.h",
+                    "platform/tls/aead.cpp")
 CALLS = [
     (FREE + r"time\s*\(\s*(?:nullptr|NULL|0|&)|" + FREE + r"(?:gettimeofday|clock_gettime|localtime|gmtime)(?:_r)?\s*\(",
      "no clock here; use Clock of platform/os/clock.h"),

@@ -5,7 +5,9 @@
 #include <format>
 
 #include "firmware/cli/dispatch.h"
+#include "firmware/cli/error_text.h"
 #include "firmware/cli/loop_task.h"
+#include "firmware/cli/terminal.h"
 #include "firmware/kubelet/images/images.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
@@ -19,15 +21,11 @@ namespace {
 constexpr std::size_t secret_bytes_max = 1024 * 1024;
 constexpr std::size_t id_digits = 12;  // enough to tell images apart, as everywhere
 
-std::unexpected<Error> wrong(std::string message) {
-  return fail(ErrorCode::invalid, std::move(message));
-}
-
 /// "docker.io=http://10.0.0.5:5000,http://10.0.0.6:5000"
 Result<kubelet::RegistryPlace> read_place(std::string_view text) {
   const std::size_t equals = text.find('=');
   if (equals == text.npos || equals == 0 || equals + 1 == text.size()) {
-    return wrong(std::format("--registry {}: expected NAME=URL", text));
+    return operations::refuse({.field = "registry"}, "expected NAME=URL, not \"{}\"", text);
   }
   kubelet::RegistryPlace place{.registry = std::string(text.substr(0, equals)), .urls = {}};
   for (const std::string_view url : split(text.substr(equals + 1), ','))
@@ -81,11 +79,12 @@ kubelet::ImageOptions image_options(os::World world, const std::optional<std::st
   options.unpack_memory_bytes = std::size_t{1} << archive::ZstdReader::window_bits_max;
   options.folder = dir.value_or(options.folder);
   if (!dir && !world.board.environment("KUBECONFIG").empty()) {
-    const std::string warning = std::format(
-        "tripod: warning: this uses {} on this machine; KUBECONFIG is ignored. "
-        "`tripod image import FILE --kubeconfig FILE` sends images to a cluster\n",
-        options.folder);
-    std::fputs(warning.c_str(), stderr);
+    print_warning(
+        std::format("this uses {} on this machine; KUBECONFIG is ignored", options.folder));
+    const auto send = protocol::ImportImage{.file = "FILE", .common = {.kubeconfig = "FILE"}};
+    put(stderr, advice_lines({.remedies = {health::remedy::with_placeholder(send, "send images")
+                                               .after("to send images to a cluster")}},
+                             {}));
   }
   return options;
 }
@@ -105,7 +104,9 @@ Result<std::string> image_import(linux_os::Machine& machine, const protocol::Imp
     const auto send = [&](operations::Context* context) {
       return operations::image_send(context, request);
     };
-    return TRY(run_operation(machine, protocol::ImportImage::command, request.common, send)).text;
+    return TRY(run_operation(machine, protocol::request_type<protocol::ImportImage>(),
+                             request.common, send))
+        .text;
   }
   LocalImages local(machine.world(), image_options(machine.world(), request.dir));
   return run_task(machine, import(&local.images, request.file));
@@ -122,7 +123,8 @@ Result<std::string> image_pull(linux_os::Machine& machine, const protocol::PullI
   if (const auto& file = request.pull_secret) {
     auto added =
         wanted.secrets.add(TRY(os::read_text_file(world.storage, *file, secret_bytes_max)));
-    if (!added) return wrap("--pull-secret " + *file, added.error());
+    if (!added)
+      return operations::explain({.field = "pull-secret"}, wrap(*file, added.error()).error());
   }
   LocalImages local(world, std::move(options));
   return run_task(machine, pull(&local.images, std::move(wanted)));

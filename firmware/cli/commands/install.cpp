@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/admin/errors.h"
 #include "firmware/appliance/boot/boot.h"
 #include "firmware/appliance/boot/card_folder.h"
 #include "firmware/appliance/boot/drop_ins.h"
@@ -125,7 +126,7 @@ Result<std::string> install_command(linux_os::Machine& machine, const protocol::
   os::Storage& storage = machine.world().storage;
   const std::string root = request.root.value_or("");
   if (request.root && !storage.list(root))
-    return fail(ErrorCode::not_found, std::format("--root \"{}\": no such folder", root));
+    return operations::refuse({.field = "root"}, "\"{}\": no such folder", root);
   if (request.unclaimed) return install_unclaimed(machine.world(), root);
   const std::string source = TRY(appliance::find_card_folder(storage, *request.folder));
   const InstallPaths paths{

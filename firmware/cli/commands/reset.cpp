@@ -1,9 +1,9 @@
 #include "firmware/cli/commands/reset.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <format>
 
+#include "firmware/cli/dispatch.h"
 #include "firmware/cli/loop_task.h"
 #include "firmware/management/protocol.h"
 #include "firmware/node/config/stored_data.h"
@@ -18,6 +18,10 @@
 
 namespace tripod::cli {
 namespace {
+
+namespace remedy = health::remedy;
+using operations::explain;
+using operations::refuse;
 
 constexpr std::size_t pem_bytes_max = 64 * 1024;
 constexpr Duration connect_limit = std::chrono::seconds(2);
@@ -91,11 +95,20 @@ Task<Result<std::string>> look_for_server(os::World world, os::Address address) 
                       : Result<std::string>(std::unexpected(connected.error()));
 }
 
-bool person_agrees() {
-  std::fputs("Type yes to go on: ", stdout);
-  std::fflush(stdout);
-  char line[16] = {};
-  return std::fgets(line, sizeof(line), stdin) != nullptr && std::string_view(line) == "yes\n";
+operations::Plan plan_reset(const std::string& name, const std::vector<std::string>& folders) {
+  operations::Plan plan{
+      .action = std::format("This takes {} out of its cluster, and erases its data.", name)};
+  for (const std::string& folder : folders)
+    plan.losses.push_back({.kind = operations::LossKind::board_data,
+                           .subject = folder,
+                           .board = name,
+                           .text = "everything in " + folder});
+  return plan;
+}
+
+operations::Command confirm_plan(operations::Context* context, operations::Plan plan) {
+  CO_TRY(co_await context->confirm(std::move(plan)));
+  co_return operations::Output{};
 }
 
 Result<std::string> leave_cluster(linux_os::Machine& machine, const node::Config& config) {
@@ -113,7 +126,8 @@ Result<std::string> reset_command(linux_os::Machine& machine,
   const os::World world = machine.world();
   const std::string file = request.config.value_or("/etc/tripod/tripod.ini");
   auto read = node::read_config_file(world.storage, file, {});
-  if (!read && !world.storage.exists(file)) return wrap("--config " + file, read.error());
+  if (!read && !world.storage.exists(file))
+    return explain({.field = "config"}, wrap(file, read.error()).error());
   const node::Config config = TRY(std::move(read)).config;
   const os::Address& metrics = config.metrics.listen;
   if (run_task(machine, look_for_server(world, metrics))) {
@@ -121,24 +135,20 @@ Result<std::string> reset_command(linux_os::Machine& machine,
                                                  metrics.to_string()));
   }
   if (run_task(machine, look_for_server(world, {config.address(), management::port})))
-    return fail(ErrorCode::conflict, "the service runs; first: systemctl stop tripod");
+    return refuse(
+        {.remedies = {remedy::external("systemctl stop tripod", "stop it").after("first")}},
+        "the service runs");
   const std::vector<std::string> folders = folders_of(world, config, request.keep_pki);
   if (folders.empty()) return std::format("{}: has no data; nothing to do\n", config.name);
-  std::string list;
-  for (const std::string& folder : folders) list += "  " + folder + "\n";
-  std::fputs(
-      std::format("{}: leaves its cluster; everything goes in\n{}", config.name, list).c_str(),
-      stdout);
-  if (!request.yes && !person_agrees()) {
-    return fail(ErrorCode::cancelled, "nothing was removed; expected yes, or --yes");
-  }
+  TRY(run_operation(machine, protocol::request_type<protocol::ResetThisBoard>(),
+                    {.yes = request.yes}, [&](operations::Context* context) {
+                      return confirm_plan(context, plan_reset(config.name, folders));
+                    }));
   auto left = leave_cluster(machine, config);
   if (!left && !request.overrides.may_skip_removal()) {
-    return fail(
-        left.error().code,
-        std::format("could not leave the cluster: {}; nothing was removed. Expected --force "
-                    "to remove the data all the same, and later `tripod board remove {}`",
-                    left.error().message, config.name));
+    return refuse({.override_flag = "force",
+                   .remedies = {remedy::remove_board(config.name).after("after that")}},
+                  "could not leave the cluster: {}; nothing was removed", left.error().message);
   }
   std::string said = left ? *left : std::format("still in the cluster: {}\n", left.error().message);
   // They have outlived the server.

@@ -11,7 +11,7 @@
 
 namespace tripod::cli {
 
-/// What to print on success; prints what will go, and asks on standard input unless --yes.
+/// What to print on success; shows its plan, and asks on standard input unless --yes.
 Result<std::string> reset_command(linux_os::Machine& machine,
                                   const protocol::ResetThisBoard& request);
 

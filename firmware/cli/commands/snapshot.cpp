@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/admin/errors.h"
 #include "firmware/cli/loop_task.h"
 #include "firmware/etcd/backup/import.h"
 #include "firmware/etcd/backup/restore.h"
@@ -23,9 +24,8 @@ namespace {
 
 constexpr std::size_t pem_bytes_max = 64 * 1024;
 
-std::unexpected<Error> wrong(std::string message) {
-  return fail(ErrorCode::invalid, std::move(message));
-}
+using operations::explain;
+using operations::refuse;
 
 etcd::backup::Files files_of(linux_os::Machine& machine) {
   return {machine.world().storage, linux_os::open_file};
@@ -41,31 +41,32 @@ Result<std::shared_ptr<const tls::Context>> tls_context(linux_os::Machine& machi
                                         std::tuple("cert", &files.cert, &options.certificate_pem),
                                         std::tuple("key", &files.key, &options.key_pem)}) {
     if (!file->has_value()) continue;
-    auto content = os::read_text_file(world.storage, **file, pem_bytes_max);
-    if (!content) return wrap(std::format("--{}", flag), content.error());
-    *out = std::move(*content);
+    *out = TRY(explain({.field = flag}, os::read_text_file(world.storage, **file, pem_bytes_max)));
   }
-  if (options.authority_pem.empty()) return wrong("--cacert: expected the CA certificate's file");
+  if (options.authority_pem.empty())
+    return refuse({.field = "cacert"}, "expected the CA certificate's file");
   if (options.certificate_pem.empty() != options.key_pem.empty()) {
-    return wrong("--cert and --key: expected both or none");
+    return refuse({.field = options.key_pem.empty() ? "key" : "cert"},
+                  "expected both a certificate and its key, or none");
   }
   return tls::Context::open(tls::Context::Side::client, std::move(options), world.entropy);
 }
 
 Result<etcd::RemoteOptions> remote_options(linux_os::Machine& machine,
                                            const protocol::EtcdClientOptions& files,
-                                           std::string_view flag, const protocol::TextList& urls) {
+                                           const std::string& flag,
+                                           const protocol::TextList& urls) {
   etcd::RemoteOptions options;
   bool needs_tls = false;
   for (const std::string& text : urls) {
     auto server = node::parse_endpoint(text);
-    if (!server) return wrap(std::format("--{}", flag), server.error());
+    if (!server) return explain({.field = flag}, server.error());
     needs_tls = needs_tls || server->tls;
     options.endpoints.push_back({server->host, server->port, server->tls});
   }
   if (options.endpoints.empty()) {
-    return wrong(std::format(
-        "--{}: expected where etcd listens, for example https://192.168.1.21:2379", flag));
+    return refuse({.field = flag},
+                  "expected where etcd listens, for example https://192.168.1.21:2379");
   }
   if (!needs_tls) return options;
   auto context = TRY(tls_context(machine, files));
@@ -145,7 +146,7 @@ Result<std::string> snapshot_save(linux_os::Machine& machine,
   auto options =
       TRY(remote_options(machine, request.client, "endpoints", ini::split_list(request.endpoint)));
   if (options.endpoints.size() != 1) {
-    return wrong("--endpoints: a snapshot is of one member; expected one endpoint");
+    return refuse({.field = "endpoints"}, "a snapshot is of one member; expected one endpoint");
   }
   os::Storage& storage = machine.world().storage;
   const std::string part = file + ".part";

@@ -16,7 +16,7 @@ Result<> admit_attempt(LoginThrottle& throttle, const std::string& client, Monot
                        std::string field) {
   const auto wait = std::chrono::ceil<std::chrono::seconds>(throttle.admit(client, now));
   if (wait.count() == 0) return {};
-  return operations::fail_with(
+  return explain(
       {.field = std::move(field)},
       {ErrorCode::exhausted,
        std::format("There were too many wrong attempts. Try again in {} s.", wait.count())});
@@ -64,8 +64,7 @@ Task<Result<std::string>> Authenticator::log_in(std::string password, std::strin
       world.log_lane, [&] { return pki::password_matches(password, credentials.password_hash); });
   if (!matches) {
     board_.print("a wrong password from " + client);
-    co_return operations::fail_with({.field = "password"},
-                                    {ErrorCode::denied, "That is the wrong password."});
+    co_return explain({.field = "password"}, {ErrorCode::denied, "That is the wrong password."});
   }
   throttle_.on_success(client);
   co_return new_token(credentials);
@@ -91,8 +90,8 @@ Result<> Authenticator::check_kit(const std::string& key, const std::string& clu
   board_.print("a wrong recovery kit from " + client);
   const Bytes own_id =
       board_.world.storage.read_file(board_.layout.state("cluster-id"), 64).value_or("");
-  return operations::fail_with({.field = "key"},
-                               {ErrorCode::denied, explain_wrong_kit(trim(cluster_id), own_id)});
+  return explain({.field = "key"},
+                 {ErrorCode::denied, explain_wrong_kit(trim(cluster_id), own_id)});
 }
 
 std::string Authenticator::begin_session(const std::string& client) {

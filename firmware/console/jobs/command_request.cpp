@@ -26,17 +26,16 @@ bool is_plain_name(std::string_view name) {
          std::ranges::all_of(name, is_plain);
 }
 
-Result<std::string> line_of(const json::Value& value, std::string_view what) {
+Result<std::string> line_of(const json::Value& value) {
   std::string text(json::as_string(value));
   if (text.empty() || text.contains('\n') || op::printable(text) != text)
-    return refuse({.reason = "Enter one line of text."}, "{}: expected one line of text", what);
+    return refuse("enter one line of text");
   return text;
 }
 
 Result<> check_uploaded(const CommandRequest& request, const std::string& name) {
   if (request.files.contains(name)) return {};
-  return refuse({.reason = "Choose a file to upload."},
-                "{}: expected a file that was uploaded with this request", name);
+  return refuse("choose a file to upload");
 }
 
 Result<> add_files(const json::Object& files, CommandRequest& request) {
@@ -45,10 +44,8 @@ Result<> add_files(const json::Object& files, CommandRequest& request) {
   for (const auto& [key, id] : files) {
     const std::string name(key);
     if (!is_plain_name(name) || !is_plain_name(json::as_string(id)) || name == request.output_file)
-      return refuse(
-          {.field = "files",
-           .reason = "A file's name may have only letters, digits, dots, hyphens and underscores."},
-          "{}: expected a file name of letters, digits, '.', '-' and '_'", name);
+      return refuse({.field = "files"},
+                    "a file's name may have only letters, digits, dots, hyphens and underscores");
     request.files[name] = json::as_string(id);
   }
   return {};
@@ -71,15 +68,13 @@ Result<> check_argument_count(const CommandRequest& request, std::size_t count) 
     count_max += field.has(trait::assignment) ? assignments_max : 1;
   }
   if (count >= count_min && count <= count_max) return {};
-  op::Explanation shown;
   if (count < count_min)
-    shown = {.field = name_of_argument(request, count, ""), .reason = "This is required."};
-  return refuse(std::move(shown), "{}: expected {} to {} arguments", request.line.command,
-                count_min, count_max);
+    return refuse({.field = name_of_argument(request, count, "")}, "this is required");
+  return refuse("{}: expected {} to {} arguments", request.line.command, count_min, count_max);
 }
 
 Result<> add_argument(const json::Value& value, CommandRequest& request) {
-  const std::string text = TRY(line_of(value, "an argument"));
+  const std::string text = TRY(line_of(value));
   const RequestField* field =
       protocol::find_argument(request.typed.fields(), request.line.arguments.size());
   CHECK(field != nullptr && field->has(trait::console));
@@ -89,8 +84,7 @@ Result<> add_argument(const json::Value& value, CommandRequest& request) {
     const bool is_removal = field->has(trait::allows_removal) && text.ends_with('-');
     // The name is recorded, so no part of a value may pass for it.
     if (!is_plain_name(shown) || (equals == std::string::npos && !is_removal))
-      return refuse({.reason = "A setting needs a name and a value."},
-                    "\"{}\": expected SECTION.KEY=VALUE", text);
+      return refuse("a setting needs a name and a value");
     if (equals != std::string::npos && text[equals + 1] == '@')
       TRY(check_uploaded(request, text.substr(equals + 2)));
   } else if (field->has(trait::backup_target) && text.contains("://")) {
@@ -118,12 +112,10 @@ Result<> add_argument(const json::Value& value, CommandRequest& request) {
 Result<> add_flag(const std::string& name, const json::Value& value, CommandRequest& request) {
   const RequestField* field = protocol::find_flag(request.typed.fields(), name);
   if (field == nullptr || !field->has(trait::console))
-    return refuse({.reason = "This operation has no such option."}, "{} has no flag --{} here",
-                  request.line.command, name);
-  const std::string text = TRY(line_of(value, name));
+    return refuse("this operation has no such option");
+  const std::string text = TRY(line_of(value));
   const bool is_switch = field->is_switch();
-  if (is_switch && text != "true")
-    return refuse({.reason = "This option takes no value."}, "--{}: expected true", name);
+  if (is_switch && text != "true") return refuse("this option takes no value");
   if (field->has(trait::file)) {
     TRY(check_uploaded(request, text));
     request.reusable_files.erase(text);
@@ -133,10 +125,11 @@ Result<> add_flag(const std::string& name, const json::Value& value, CommandRequ
   request.shown_flags[name] = is_secret ? "" : text;
   request.line.flags.emplace_back(name, text);
   if (field->has(trait::replaces_arguments)) request.output_file.clear();
+  // The error of parse() names the flag.
+  if (field->parse(text)) return {};
   const bool is_number = std::holds_alternative<std::optional<std::int64_t>*>(field->pointer);
-  return explain({.reason = is_number ? "Enter a whole number, 0 or more."
-                                      : "This is none of the possible values."},
-                 field->parse(text));
+  return is_number ? refuse("enter a whole number, 0 or more")
+                   : refuse("this is none of the possible values");
 }
 
 /// Empty if it has none.

@@ -13,6 +13,7 @@ constexpr std::size_t job_lines_max = 200;
 constexpr std::size_t job_steps_max = 200;
 constexpr std::size_t job_warnings_max = 20;
 constexpr std::size_t job_text_bytes_max = 16 << 10;
+constexpr std::size_t job_plan_bytes_max = 1 << 20;
 /// An operation holds the cluster's lock while it asks.
 constexpr std::chrono::minutes answer_timeout{10};
 /// Each write of the record wears the card.
@@ -31,11 +32,18 @@ void JobConsole::progress(std::string_view line) {
 }
 
 void JobConsole::warn(std::string_view text, const ErrorDetails& details) {
-  std::string warning = bounded_text(text);
+  operations::ErrorReport warning = operations::report_of(bounded_text(text), details);
   if (record_.warnings.size() < job_warnings_max &&
-      !std::ranges::contains(record_.warnings, warning))
-    record_.warnings.push_back(std::move(warning));
+      !std::ranges::contains(record_.warnings, warning.message))
+    record_.add_warning(std::move(warning));
   Console::warn(text, details);
+}
+
+void JobConsole::show_plan(const operations::Plan& plan) {
+  // Of a plan that is too long, the page shows the last line of the log.
+  const bool fits = json::serialize(json::write_fields(plan)).size() <= job_plan_bytes_max;
+  record_.plan = fits ? std::optional(plan) : std::nullopt;
+  Console::show_plan(plan);
 }
 
 void JobConsole::begin_step(std::string_view title) {
@@ -73,10 +81,9 @@ Task<bool> JobConsole::ask() {
   const os::World& world = board_.world;
   record_.question_id = std::format("{:016x}", world.entropy.next());
   save();
-  const MonotonicTime deadline = world.clock.now() + answer_timeout;
   std::optional<bool> answer;
-  while (!answer && world.clock.now() < deadline) {
-    if (!co_await async::sleep_for(world.clock, Milliseconds(250))) break;
+  operations::Wait wait(world.clock, *this, answer_timeout, Milliseconds(250));
+  while (!answer && (co_await wait.next()).value_or(false)) {
     const json::Value given =
         management::read_record(world.storage, board_.paths.job("answer.json"));
     if (text_at(given, "question") == record_.question_id) answer = json::get_bool(given, "yes");

@@ -1,5 +1,5 @@
 #pragma once
-// Shows an operation's steps, warnings, log and questions in its job's record. Calls block.
+// Shows an operation's steps, plan, warnings, log and questions in its job's record. Calls block.
 
 #include "firmware/console/jobs/job_record.h"
 
@@ -16,12 +16,13 @@ class JobConsole final : public operations::Console {
 
   void progress(std::string_view line) override;
   void warn(std::string_view text, const ErrorDetails& details) override;
+  void show_plan(const operations::Plan& plan) override;
+  void catch_interruptions() override { board_.process.console.catch_interruptions(); }
   void begin_step(std::string_view title) override;
   void expect_steps(std::size_t count) override;
   void advance_step(std::uint64_t done, std::uint64_t total,
                     operations::ProgressUnit unit) override;
   void write(std::string_view bytes) override { progress(bytes); }
-  bool is_page() const override { return true; }
   bool is_open() const override { return true; }
   bool is_interactive() const override { return true; }
   Task<bool> ask() override;

@@ -1,5 +1,6 @@
 // `tripod console-job`. An operation may block for minutes, so it has a process of its own.
 
+#include "firmware/admin/execute.h"
 #include "firmware/console/cluster_login.h"
 #include "firmware/console/jobs/command_request.h"
 #include "firmware/console/jobs/job_console.h"
@@ -7,6 +8,7 @@
 #include "firmware/console/programs.h"
 #include "platform/base/text.h"
 #include "platform/linux/files/working_directory.h"
+#include "platform/linux/signals.h"
 
 namespace tripod::console {
 namespace {
@@ -29,6 +31,13 @@ Task<Result<>> prepare_home(Context* context, const LocalBoard* board) {
   for (const auto& [name, content] : files)
     CO_TRY(management::write_private(board->world.storage, context->home() + "/" + name, content));
   co_return Result<>{};
+}
+
+operations::Command start_job(Context* context, const LocalBoard* board, CommandRequest* request,
+                              bool is_resumed) {
+  if (is_resumed) CO_TRY(co_await resume_job(context, board, &request->typed));
+  if (request->use() != ConsoleUse::setup_job) CO_TRY(co_await prepare_home(context, board));
+  co_return co_await request->entry->operation(context, request->typed);
 }
 
 operations::Command perform_job(const LocalBoard* board, JobRecord* record) {
@@ -59,9 +68,27 @@ operations::Command perform_job(const LocalBoard* board, JobRecord* record) {
     typed.as<protocol::Restore>().console_credentials_file = paths.setup_credentials();
   if (typed.is<protocol::Shutdown>() && context.checkpoint.has_requested_restart())
     co_return operations::Output{"The request to power off was taken. This board runs again."};
-  if (record->starts > 1) CO_TRY(co_await resume_job(&context, board, &typed));
-  if (!is_setup) CO_TRY(co_await prepare_home(&context, board));
-  co_return co_await operations::execute(&context, request.entry->operation(&context, typed));
+  co_return co_await operations::execute(&context,
+                                         start_job(&context, board, &request, record->starts > 1));
+}
+
+void record_outcome(const Result<operations::Output>& output, JobRecord& record) {
+  if (!output) {
+    operations::ErrorReport failure = operations::report_of(bounded_text(output.error().message),
+                                                            operations::details_of(output.error()));
+    if (!has_switch(record.command, failure.override_flag)) failure.override_flag.clear();
+    record.set_failure(std::move(failure));
+    return;
+  }
+  record.result = output->json;
+  const json::Value remedies = health::to_json(output->remedies);
+  if (output->exit_code != 0) {
+    record.set_failure({.message = bounded_text(output->text), .remedies = remedies});
+    return;
+  }
+  record.outcome = JobOutcome::succeeded;
+  record.message = bounded_text(output->text);
+  record.remedies = remedies;
 }
 
 }  // namespace
@@ -70,21 +97,12 @@ operations::Command run_job(Context* context, protocol::RunConsoleJob request) {
   const LocalBoard board(*context, {request.settings_file, request.data_dir}, request.run);
   JobRecord record = JobRecord::read(board);
   if (!record.is_running) co_return refuse("the console has recorded no job");
-  ExplanationScope explanations;
-  const auto output = co_await perform_job(&board, &record);
-  if (output) record.result = output->json;
-  if (output && output->exit_code == 0) {
-    record.outcome = JobOutcome::succeeded;
-    record.message = bounded_text(output->text);
-  } else {
-    Explanation failure =
-        output ? Explanation{.reason = output->text} : explanations.find(output.error());
-    if (!output && failure.reason != output.error().message)
-      record.lines.push_back(bounded_text(output.error().message));
-    failure.reason = bounded_text(failure.reason);
-    if (!has_switch(record.command, failure.override_flag)) failure.override_flag.clear();
-    record.set_failure(std::move(failure));
-  }
+  // Stop sends it, and whoever has started the supervisor may have had it ignored.
+  linux_os::restore_default_action(SIGINT);
+  auto output = co_await perform_job(&board, &record);
+  if (!output && (co_await async::current_scope()).cancelled())
+    output = fail(ErrorCode::cancelled, std::string(stopped_reason));
+  record_outcome(output, record);
   if (output && !record.download.empty() && json::get_array(output->json, "missing") != nullptr) {
     std::vector<std::string> missing;
     json::read_fields(*json::find(output->json, "missing"), missing);

@@ -2,10 +2,14 @@
 // The last operation that the console began on this board. The job's process writes the record
 // while it runs, and the server at all other times. Calls block.
 
+#include "firmware/admin/error_report.h"
 #include "firmware/console/jobs/command_request.h"
 #include "firmware/console/local_board.h"
 
 namespace tripod::console {
+
+inline constexpr std::string_view stopped_reason =
+    "it was stopped from the console, and can be run again";
 
 enum class JobOutcome : std::uint8_t { none, succeeded, failed };
 constexpr std::array<std::string_view, 3> names_of(JobOutcome) {
@@ -38,15 +42,18 @@ struct JobRecord {
   std::vector<JobStep> steps = {};  // those that have begun
   std::optional<std::size_t> step_count = {};
   std::vector<std::string> warnings = {};
-  std::string question_id = {};  // while the last line waits for an answer
-  bool is_confirmed = false;     // the last answer was yes
-  bool is_declined = false;      // it was no, and nothing has happened since
-  std::string next_url = {};     // of the console, if this board changes its address
+  std::vector<json::Value> warning_remedies = {};  // for the warning with the same index
+  std::optional<operations::Plan> plan = {};       // the last one that was shown
+  std::string question_id = {};                    // while the last line waits for an answer
+  bool is_confirmed = false;                       // the last answer was yes
+  bool is_declined = false;                        // it was no, and nothing has happened since
+  std::string next_url = {};  // of the console, if this board changes its address
   std::string next_authority = {};
   bool is_next_authority_local = false;
   JobOutcome outcome = {};
   std::string message = {};
-  std::optional<Explanation> failure = {};
+  json::Value remedies = nullptr;  // what to do after a success
+  std::optional<operations::ErrorReport> failure = {};
   json::Value result = nullptr;  // the operation's JSON output
   std::string ended = {};
   bool may_retry = false;
@@ -60,10 +67,15 @@ struct JobRecord {
     arguments = request.shown_arguments;
     flags = request.shown_flags;
   }
-  void set_failure(Explanation explanation) {
+  void add_warning(operations::ErrorReport warning) {
+    warning_remedies.resize(warnings.size());  // an earlier release may have begun this record
+    warnings.push_back(std::move(warning.message));
+    warning_remedies.push_back(std::move(warning.remedies));
+  }
+  void set_failure(operations::ErrorReport report) {
     outcome = JobOutcome::failed;
-    message = explanation.reason;
-    failure = std::move(explanation);
+    message = report.message;
+    failure = std::move(report);
   }
 
   static JobRecord read(const LocalBoard& board) {
@@ -90,6 +102,8 @@ struct JobRecord {
     visit("steps", self.steps);
     visit("stepCount", self.step_count, json::Empty::omitted);
     visit("warnings", self.warnings);
+    visit("warningRemedies", self.warning_remedies);
+    visit("plan", self.plan, json::Empty::omitted);
     visit("question", self.question_id);
     visit("confirmed", self.is_confirmed);
     visit("declined", self.is_declined);
@@ -98,6 +112,7 @@ struct JobRecord {
     visit("nextAuthorityIsLocal", self.is_next_authority_local);
     visit("outcome", self.outcome);
     visit("message", self.message);
+    visit("remedies", self.remedies, json::Empty::omitted);
     visit("failure", self.failure, json::Empty::omitted);
     visit("result", self.result, json::Empty::omitted);
     visit("ended", self.ended);

@@ -4,26 +4,38 @@
 #include "firmware/console/jobs/uploads.h"
 #include "firmware/console/programs.h"
 #include "firmware/management/console/job_history.h"
-#include "platform/boards/containers/pod_ground.h"
 
 namespace tripod::console {
 namespace {
 
 constexpr std::int64_t job_starts_max = 5;
 constexpr std::chrono::hours job_duration_max{48};
+/// execute() gives each piece of pending work a minute.
+constexpr std::chrono::minutes clean_up_timeout{3};
+
+void hide_secrets(const CommandRequest& request, json::Value& value) {
+  if (value.is_string()) {
+    value = request.without_secrets(std::string(json::as_string(value)));
+  } else if (value.is_array()) {
+    for (json::Value& item : value.get_array()) hide_secrets(request, item);
+  } else if (value.is_object()) {
+    for (auto& member : value.get_object()) hide_secrets(request, member.value());
+  }
+}
 
 /// A full disk must not keep a job from ending.
 void remember(const LocalBoard& board, const CommandRequest& request, JobRecord record) {
   // The page runs it only to show the backups.
   if (request.typed.is<protocol::ListBackups>()) return;
-  for (std::string& line : record.lines) line = request.without_secrets(line);
-  for (std::string& warning : record.warnings) warning = request.without_secrets(warning);
-  record.message = request.without_secrets(record.message);
-  if (record.failure) record.failure->reason = record.message;
   record.may_retry = false;
   record.download.clear();
+  json::Value shown = json::write_fields(record);
+  for (const char* key :
+       {"lines", "warnings", "warningRemedies", "plan", "message", "remedies", "failure"}) {
+    if (json::Value* part = shown.get_object().if_contains(key)) hide_secrets(request, *part);
+  }
   const Result<> added =
-      management::JobHistory(board.world.storage, board.paths).add(json::write_fields(record));
+      management::JobHistory(board.world.storage, board.paths).add(std::move(shown));
   if (!added) board.print("the history lacks an operation: " + added.error().message);
 }
 
@@ -56,7 +68,7 @@ Result<JobRecord> JobRunner::begin(const json::Value& body) {
       return refuse({.field = "files"}, "An uploaded file is gone. Send it again.");
   }
   TRY(remove_job_files(has_cluster));
-  TRY(boards::PodGround().remove_tree(paths.download()));
+  TRY(storage.remove_tree(paths.download()));
   TRY(storage.make_directories(paths.job("files"), 0700));
   for (const auto& [name, id] : request.files)
     TRY(storage.rename_file(paths.uploads() + "/" + id, paths.job("files/" + name)));
@@ -90,8 +102,13 @@ void JobRunner::poll() {
     if (!record.download.empty() && room_on_disk(board_) == 0 &&
         board_.world.storage.exists(board_.paths.job("files/" + record.download + ".partial")))
       process_.kill("this board has no room for the file; use a backup target");
+    if (stop_deadline_ && board_.world.clock.now() > *stop_deadline_)
+      process_.kill(
+          "it was stopped, but did not clean up in time, so work that it has begun on the boards "
+          "may go on");
     return;
   }
+  stop_deadline_.reset();
   if (!record.is_running) return;
   if (!may_resume || record.outcome != JobOutcome::none)
     return finish(std::move(record), process_.report().last_line);
@@ -114,7 +131,7 @@ void JobRunner::finish(JobRecord record, const std::string& failure) {
   record.may_retry =
       has_cluster && record.outcome != JobOutcome::succeeded && storage.exists(paths.setup());
   if (record.outcome == JobOutcome::none)
-    record.set_failure({.reason = std::format("The operation has ended early: {}.", failure)});
+    record.set_failure({.message = std::format("The operation has ended early: {}.", failure)});
   record.ended = to_rfc3339(board_.world.clock.wall_now());
   record.is_running = false;
   record.question_id.clear();
@@ -147,8 +164,8 @@ Result<> JobRunner::answer(const std::string& question_id, bool yes) {
 }
 
 Result<> JobRunner::remove_job_files(bool has_cluster) {
-  if (has_cluster) TRY(boards::PodGround().remove_tree(board_.paths.setup()));
-  return boards::PodGround().remove_tree(board_.paths.job());
+  if (has_cluster) TRY(board_.world.storage.remove_tree(board_.paths.setup()));
+  return board_.world.storage.remove_tree(board_.paths.job());
 }
 
 Result<> JobRunner::retry(std::string_view id) {
@@ -168,14 +185,16 @@ Result<> JobRunner::retry(std::string_view id) {
 Result<> JobRunner::cancel(std::string_view id) {
   TRY(find(id));
   if (!is_running()) return fail(ErrorCode::conflict, "that operation has ended");
-  process_.kill("it was stopped from the console, and can be run again");
+  if (is_stopping()) return {};  // a second SIGINT would end the clean-up
+  stop_deadline_ = board_.world.clock.now() + clean_up_timeout;
+  process_.interrupt(std::string(stopped_reason));
   return {};
 }
 
 Result<> JobRunner::discard_download(std::string_view id) {
   JobRecord record = TRY(find(id));
   if (record.is_running) return fail(ErrorCode::conflict, "that operation is under way");
-  TRY(boards::PodGround().remove_tree(board_.paths.download()));
+  TRY(board_.world.storage.remove_tree(board_.paths.download()));
   record.download.clear();
   return record.write(board_);
 }

@@ -19,6 +19,7 @@ class JobRunner {
   /// To be called at the start, and then once a second.
   void poll();
   bool is_running() const { return process_.report().is_running; }
+  bool is_stopping() const { return stop_deadline_.has_value(); }
   KeptUploads& kept_uploads() { return kept_uploads_; }
 
   /// The record, if it still is that job's.
@@ -26,6 +27,7 @@ class JobRunner {
   Result<> answer(const std::string& question_id, bool yes);
   /// For a set-up that has failed after its board became a member, and so cannot be begun again.
   Result<> retry(std::string_view id);
+  /// Interrupts it as Ctrl-C does. poll() kills it if its clean-up takes too long.
   Result<> cancel(std::string_view id);
   Result<> discard_download(std::string_view id);
 
@@ -39,6 +41,7 @@ class JobRunner {
   management::JobProcess process_;
   KeptUploads kept_uploads_{board_};
   bool has_resumed_ = false;
+  std::optional<MonotonicTime> stop_deadline_;
 };
 
 }  // namespace tripod::console

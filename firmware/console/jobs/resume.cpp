@@ -19,7 +19,8 @@ Task<Result<>> resume_job(Context* context, const LocalBoard* board,
     context->progress("this board has restarted, and goes on");
   } else {
     // Much may have changed while the board was off.
-    context->progress("This operation was interrupted, perhaps by a power cut. Go on with it?");
+    context->announce(
+        {.action = "This operation was interrupted, perhaps by a power cut. Go on with it?"});
     if (!co_await context->console.ask())
       co_return refuse("it was interrupted; its log shows how far it got");
   }

@@ -66,7 +66,7 @@ Task<Result<std::string>> receive_upload(const LocalBoard* board, http::Exchange
 }
 
 void remove_uploads(const LocalBoard& board) {
-  std::ignore = boards::PodGround().remove_tree(board.paths.uploads());
+  std::ignore = board.world.storage.remove_tree(board.paths.uploads());
 }
 
 void KeptUploads::take_from_job(const CommandRequest& request) {

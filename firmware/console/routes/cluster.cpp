@@ -48,4 +48,18 @@ Handler::Answer Handler::post_query(Request* request) {
                                     std::move(command.typed));
 }
 
+/// The dry run of a job, for its form.
+Handler::Answer Handler::post_plan(Request* request) {
+  CommandRequest command = CO_TRY(parse_command_request(request->body));
+  // The others may need the files of a job, or take longer than a request may.
+  if (!command.typed.is<protocol::Reboot>() && !command.typed.is<protocol::RemoveBoard>())
+    co_return refuse("{} has no preview", command.line.command);
+  const protocol::RequestField* dry_run = protocol::find_flag(command.typed.fields(), "dry-run");
+  CHECK(dry_run != nullptr);
+  CO_TRY(dry_run->parse("true"));
+  const auto view = CO_TRY(co_await cluster_view());
+  co_return co_await run_in_request(&view->context, &board_, command.entry,
+                                    std::move(command.typed));
+}
+
 }  // namespace tripod::console

@@ -6,7 +6,7 @@
 #include "firmware/console/jobs/uploads.h"
 #include "firmware/console/pages.h"
 #include "platform/async/sync.h"
-#include "platform/linux/files/file_reader.h"
+#include "platform/os/file_reader.h"
 
 namespace tripod::console {
 
@@ -40,6 +40,7 @@ Handler::Answer Handler::get_job(Request*) {
   json::Value shown = json::write_fields(JobRecord::read(board_));
   const auto config = own_profile(board_).config();
   json::set(shown, {"board"}, json::Value(config ? config->name : ""));
+  json::set(shown, {"stopping"}, json::Value(jobs_.is_stopping()));
   co_return shown;
 }
 
@@ -66,7 +67,7 @@ Handler::Answer Handler::post_download(Request* request) {
   const JobRecord record = CO_TRY(jobs_.find(json::get_string(request->body, "id")));
   if (record.is_running || record.download.empty())
     co_return fail(ErrorCode::not_found, "that operation has no file");
-  const auto file = CO_TRY(linux_os::open_file(board_.paths.download()));
+  const auto file = CO_TRY(board_.world.storage.open_file(board_.paths.download()));
   audit(*request, "asked for " + record.download);
   http::ResponseHead head{
       200, {{"content-type", binary_type}, {"content-length", std::to_string(file->size_bytes())}}};

@@ -1,6 +1,6 @@
 #include "firmware/console/routes/query.h"
 
-#include "firmware/operations/operations.h"
+#include "firmware/admin/execute.h"
 
 namespace tripod::console {
 namespace {
@@ -10,7 +10,6 @@ class QueryConsole final : public operations::Console {
  public:
   void progress(std::string_view line) override { text.append(line).push_back('\n'); }
   void write(std::string_view bytes) override { text += bytes; }
-  bool is_page() const override { return true; }
   bool is_open() const override { return true; }
   bool is_interactive() const override { return false; }
   Task<bool> ask() override { co_return false; }
@@ -33,7 +32,8 @@ Task<Result<json::Value>> run_in_request(const Context* login, const LocalBoard*
                   .expected_ids = login->expected_ids,
                   .board_addresses = login->board_addresses,
                   .checkpoint = operations::Checkpoint(board->world, "", board->run),
-                  .connect_timeout = login->connect_timeout};
+                  .connect_timeout = login->connect_timeout,
+                  .refuses_doubtful_input = true};
   const operations::Output output =
       CO_TRY(co_await operations::execute(&context, entry->operation(&context, request)));
   co_return json::Object{{"text", operations::printable(warnings.text + output.text)},

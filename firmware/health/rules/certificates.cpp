@@ -72,7 +72,7 @@ Remedy remedy_for_rotation(const ClusterFacts& facts) {
   return remedy::external(remedy::finish_rotation().text(),
                           "finish it on the computer where you began it")
       .after(std::ranges::any_of(facts.boards, has_one_authority)
-                 ? "repeat the interrupted step, then"
+                 ? "repeat the interrupted command; the last step is"
                  : "restart the pods that use the Kubernetes API, then");
 }
 

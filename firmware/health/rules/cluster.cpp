@@ -12,8 +12,7 @@ void check_members(const ClusterFacts& facts, Problems& found) {
   if (!facts.has_quorum) {
     found.push_back({CheckId::no_quorum,
                      {},
-                     "no quorum, so the Kubernetes API is down; more than half of the boards that "
-                     "vote must work",
+                     "no quorum, so the Kubernetes API is down",
                      {remedy::advice("start the missing boards"),
                       remedy::recover().after("if they are lost for good")}});
     if (facts.voters.size() == 1)

@@ -8,7 +8,9 @@ namespace {
 /// The end of a log says most about a failure, so its beginning goes first.
 Result<Bytes> serialize_bounded(json::Value record) {
   const auto fits = [&] { return json::serialize(record).size() <= JobHistory::record_bytes_max; };
-  if (!fits()) json::erase(record, {"result"});
+  for (const char* key : {"result", "plan", "warningRemedies"}) {
+    if (!fits()) json::erase(record, {key});
+  }
   for (const char* key : {"lines", "steps", "warnings", "arguments"}) {
     while (!fits() && !json::items_of(record, key).empty()) {
       json::Array& items = record.get_object()[key].get_array();

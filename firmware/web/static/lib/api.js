@@ -33,7 +33,8 @@ async function request(path, body) {
   }
   const isJSON = response.headers.get("content-type")?.startsWith("application/json");
   const error = isJSON ? await response.json() : {message: await response.text()};
-  throw Object.assign(new FormError(error.message, error.field), {status: response.status});
+  throw Object.assign(new FormError(error.message, error.field),
+    {status: response.status, remedies: error.remedies});
 }
 
 /**

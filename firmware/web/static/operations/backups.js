@@ -43,7 +43,5 @@ export const repairVolume = (claim) => operationDialog(`Repair ${claim}`, {
 });
 
 /** @param {string} claim */
-export const promoteVolume = (claim) => operationDialog(`Use the older copy of ${claim}`, {
-  fields: paragraph("The volume goes on from a copy that is not current. Newer writes are lost."),
-  verb: "Use it", style: "danger", command: () => ({command: "volume promote", args: [claim]}),
-});
+export const promoteVolume = (claim) =>
+  runOperation(`Use the older copy of ${claim}`, {command: "volume promote", args: [claim]});

@@ -8,7 +8,7 @@ import {fill} from "../lib/dom.js";
 import {sentence, size} from "../lib/format.js";
 import {otherConsole} from "../lib/jobs.js";
 import {answers, boards} from "../lib/store.js";
-import {pauseNotice} from "../views/pauses.js";
+import {planPreview} from "../views/plan.js";
 import {operationDialog, runOperation} from "./operation_form.js";
 
 export const ROLES = [
@@ -86,30 +86,24 @@ export function replaceBoard(name) {
 
 /** @param {string} name */
 export const removeBoard = (name) => operationDialog(`Remove ${name}`, {
-  fields: paragraph(`The cluster forgets ${name}, and goes on with fewer boards. Do this only ` +
-    "if the board is gone for good, and you do not want to replace it."),
+  fields: [paragraph("Do this only if the board is gone for good, and you do not want to " +
+    "replace it."), planPreview({command: "board remove", args: [name]})],
   verb: "Remove it", style: "danger", command: commandFor("board remove", name),
 });
 
 /** @param {string} name */
-export const eraseBoard = (name) => operationDialog(`Erase ${name}`, {
-  fields: paragraph(`${name} leaves the cluster, loses all its data, and is blank again.`),
-  verb: "Erase it", style: "danger", command: commandFor("board reset", name),
-});
+export const eraseBoard = (name) =>
+  runOperation(`Erase ${name}`, commandFor("board reset", name)({}));
 
 /** @param {string} name */
 export const rebootBoard = (name) => operationDialog(`Reboot ${name}`, {
-  fields: [paragraph("Its pods move to other boards first, as far as they can."),
-    pauseNotice("drain", name)],
+  fields: planPreview({command: "reboot", args: [name]}),
   verb: "Reboot it", command: commandFor("reboot", name),
 });
 
 /** @param {string} name */
-export const powerOffBoard = (name) => operationDialog(`Power off ${name}`, {
-  fields: paragraph("Its pods move to other boards first. To start it again, pull its plug and " +
-    "put it back."),
-  verb: "Power it off", style: "danger", command: commandFor("shutdown", name),
-});
+export const powerOffBoard = (name) =>
+  runOperation(`Power off ${name}`, commandFor("shutdown", name)({}));
 
 /** @param {string} name */
 export const uncordonBoard = (name) =>
@@ -125,15 +119,15 @@ export const testBoard = (name) => operationDialog(`Test ${name}`, {
 });
 
 export const rebootAll = () => operationDialog("Reboot all boards", {
-  fields: [paragraph("One board after another reboots, and its pods move to the others."),
-    pauseNotice("drain")],
+  fields: planPreview({command: "reboot", flags: {all: true}}),
   verb: "Reboot them", command: () => ({command: "reboot", flags: {all: true}}),
 });
 
 export const powerOffAll = () =>
   runOperation("Power off all boards", {command: "shutdown", flags: {all: true}});
 
-export function recover() {
+/** @param {string} [survivor] */
+export function recover(survivor) {
   const survivors = boards().filter((board) => answers(board) && board.role !== "worker");
   operationDialog("Recover the cluster", {
     fields: [
@@ -145,7 +139,7 @@ export function recover() {
         "those places. Otherwise, finish the recovery when you have enough of them."),
       select("board", "The board whose data are kept",
         [...survivors.length > 1 ? [["", "Choose one"]] : [], ...survivors.map(({name}) => name)],
-        {required: true}),
+        {required: true, value: survivor}),
       more("More options", input("with", "Addresses of the blank boards",
         {hint: "Separate them by commas. By default, any blank boards are taken."}))],
     verb: "Recover it", style: "danger",

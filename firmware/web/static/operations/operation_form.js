@@ -10,7 +10,8 @@ import {element, fill} from "../lib/dom.js";
 import {sentence} from "../lib/format.js";
 import {startOperation} from "../lib/jobs.js";
 import {failureOf} from "./labels.js";
-import {operationView, progressBar} from "./progress.js";
+import {operationView, progressBar, warningsOf} from "./progress.js";
+import {remedyList} from "./remedies.js";
 
 /**
  * @typedef {object} Options
@@ -46,6 +47,8 @@ function afterFailure(job, repeatWith) {
     if (await confirmOverride([job.failure])) repeatWith(flag);
   };
   return [
+    warningsOf(job),
+    remedyList(job.failure?.remedies),
     flag && buttons(button("Go on anyway…", override, "danger")),
     job.lines.length > 0 &&
       more("Technical log", logView("Log of the operation", job.lines.join("\n"))),
@@ -94,8 +97,16 @@ export function operationForm({fields, verb, command: commandOf, style, next, cl
     else close?.();
   }
 
+  /** @param {Error & {errors?: Failure[], remedies?: Remedy[]}} error */
+  function showRemedies(error) {
+    const remedies = (error.errors ?? [error]).flatMap((each) => each.remedies ?? []);
+    if (remedies.length) fill(below, remedyList(remedies));
+    throw error;
+  }
+
   const otherButtons = close && button("Cancel", close);
-  const inputs = form({fields, verb, style, submit, otherButtons});
+  const inputs = form(
+    {fields, verb, style, otherButtons, submit: (values) => submit(values).catch(showRemedies)});
   const hasInput = inputs.querySelector("[data-errors]") !== null;
   // A second Enter must not start what the first has only asked about.
   if (otherButtons) otherButtons.autofocus = !hasInput;

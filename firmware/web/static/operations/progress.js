@@ -9,8 +9,10 @@ import {element, live, redraw} from "../lib/dom.js";
 import {sentence, size} from "../lib/format.js";
 import {operationOf} from "../lib/jobs.js";
 import {navigate} from "../lib/router.js";
+import {planCallout, planView} from "../views/plan.js";
 import {authorityOffer, trustAdvice} from "../views/trust.js";
 import {failureOf, stateBadge, stateOf, titleOf} from "./labels.js";
+import {remedyList} from "./remedies.js";
 import {detailsOfResult} from "./results.js";
 
 /** @typedef {import("../lib/jobs.js").Operation} Operation */
@@ -42,9 +44,13 @@ function question(operation) {
   const {job} = operation;
   /** @type {(yes: boolean) => () => Promise<void>} */
   const answer = (yes) => () => operation.answer(job.question, yes);
-  return callout("warning", box("lines", job.lines.at(-1)),
+  return callout("warning", job.plan ? planView(job.plan) : box("lines", job.lines.at(-1)),
     buttons(action("Yes, go on", answer(true), "primary"), action("No", answer(false))));
 }
+
+/** @type {(job: Job) => Child} */
+export const warningsOf = ({warnings = [], warningRemedies = []}) => warnings.map((text, index) =>
+  callout("warning", box("lines", sentence(text)), remedyList(warningRemedies[index])));
 
 /** @param {Job} job */
 function nextAddress({nextURL, nextAuthority: certificate, nextAuthorityIsLocal}) {
@@ -80,17 +86,20 @@ const localAuthority = ({flags, result}) => !flags.repair && callout("notice",
 function whileRunning(operation) {
   const {job} = operation;
   if (job.declined) return [];
+  if (job.stopping) return waiting("Stopping, and ending what it has begun on the boards…");
   if (job.command === "shutdown" && job.flags?.all && job.confirmed) {
     return callout("notice", "The boards power off, so none of them can report the end. " +
       "Pull the plugs once their activity lights have stopped.");
   }
   const stop = async () => {
-    const text = paragraph("What it has done so far stays. You can run it again.");
+    const text = paragraph("What it has finished stays, and unfinished work is ended where that " +
+      "is possible. You can run it again.");
     if (await confirm("Stop the operation?", text, "Stop it", "danger")) {
       await operation.post("cancel");
     }
   };
   return [
+    job.plan && !job.confirmed && planCallout(job.plan),
     operation.error && waiting(
       `Waiting for ${job.board || "the board"}, which may be restarting. ` +
       "If this lasts, reload the page; the browser may warn again."),
@@ -143,7 +152,8 @@ function outcome(operation) {
   const {job} = operation;
   const text = job.outcome === "succeeded" ? job.message : failureOf(job);
   return [
-    !job.declined && text && callout(stateOf(job)[0], box("lines", sentence(text))),
+    !job.declined && text && callout(stateOf(job)[0], box("lines", sentence(text)),
+      remedyList(job.failure?.remedies ?? job.remedies)),
     detailsOfResult(job),
     job.mayRetry && retry(operation),
     job.download && file(operation),
@@ -164,7 +174,7 @@ function render(operation) {
     element("div", {class: "spread", role: "status"}, strong(titleOf(job)), stateBadge(job)),
     box("stack", stepList(job)),
     element("div", {class: "stack", "aria-live": "polite"},
-      job.warnings?.map((text) => callout("warning", box("lines", sentence(text)))),
+      warningsOf(job),
       job.question && question(operation),
       job.running ? !job.question && !moves && whileRunning(operation) : outcome(operation),
       job.command === "certs rotate" && operation.wasRunning && nextAuthority(job),

@@ -1,10 +1,11 @@
-// The buttons for the commands that problems advise.
+// The remedies of problems, errors, warnings and results, with buttons for their commands.
 
 import {action, actionLink} from "../components/dialog.js";
-import {link} from "../components/layout.js";
-import {capitalized} from "../lib/format.js";
+import {box, link} from "../components/layout.js";
+import {capitalized, sentence} from "../lib/format.js";
 import {otherConsole} from "../lib/jobs.js";
 import {pathOf} from "../lib/router.js";
+import {info} from "../lib/session.js";
 import {changePassword, renewCertificates, repairLocalCA, replaceLocalCA} from "./access.js";
 import {cancelReplication, replicateClaim} from "./applications.js";
 import {backUpNow, backUpToFile, promoteVolume, repairVolume, restoreAsAdvised} from "./backups.js";
@@ -52,11 +53,11 @@ const BUTTONS = {
   "disk remove": (args, {command}) => action("Delete it…",
     () => runOperation("Delete files", {command, args, runOn: otherConsole(args[0])})),
   "disk usage": ([name]) => actionLink(pathOf("boards", name, "disk"), "See what fills the disk"),
-  "logs": ([name], {flags}) =>
+  "logs": ([name], {flags}) => name &&
     pageLink("Read the log", "boards", name, "logs", flags.kernel ? "kernel" : "server"),
   "move": () => actionLink("/network/move", "Move to another network"),
-  "reboot": ([name]) => action(`Reboot ${name}…`, () => rebootBoard(name)),
-  "recover": () => action("Recover the cluster…", recover),
+  "reboot": ([name]) => name && action(`Reboot ${name}…`, () => rebootBoard(name)),
+  "recover": ([survivor]) => action("Recover the cluster…", () => recover(survivor)),
   "update": () => pageLink("Open the updates", "updates"),
   "volume list": () => pageLink("See the volumes", "workloads"),
   "volume promote": ([claim]) => action("Use the older copy…", () => promoteVolume(claim)),
@@ -69,8 +70,29 @@ const BUTTONS = {
     : action("Restore it…", () => restoreAsAdvised(claim, flags)),
 };
 
+/** The commands whose buttons ask for the value that a placeholder stands for. */
+const TAKE_INPUT = ["backup", "board add", "config set", "move", "update", "volume repair",
+  "volume restore"];
+
 /**
- * Nothing for mere advice.
+ * Nothing for mere advice, and for a command that the console does not offer.
  * @type {(remedy: Remedy) => Child}
  */
-export const remedyButton = (remedy) => BUTTONS[remedy.command]?.(remedy.arguments, remedy);
+function remedyButton(remedy) {
+  const lacksInput = remedy.needsInput && !TAKE_INPUT.includes(remedy.command);
+  if (lacksInput || info.mode === "setup") return false;
+  return BUTTONS[remedy.command]?.(remedy.arguments, remedy);
+}
+
+/** @param {Remedy} remedy */
+function remedyLine(remedy) {
+  const condition = remedy.condition && `${remedy.condition}: `;
+  const control = remedyButton(remedy);
+  return control
+    ? box("remedy", capitalized(condition), control)
+    : box("remedy", sentence(condition + remedy.advice));
+}
+
+/** @type {(remedies?: Remedy[] | null) => Child} */
+export const remedyList = (remedies) =>
+  remedies?.length > 0 && box("remedies", remedies.map(remedyLine));

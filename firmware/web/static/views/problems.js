@@ -1,20 +1,12 @@
 // Problems with their remedies.
 
-import {box, card, code, more, muted, row, rows, strong} from "../components/layout.js";
+import {card, code, more, muted, row, rows, strong} from "../components/layout.js";
 import {element} from "../lib/dom.js";
 import {capitalized, sentence} from "../lib/format.js";
 import {isReadOnly} from "../lib/session.js";
-import {remedyButton} from "../operations/remedies.js";
+import {remedyList} from "../operations/remedies.js";
 
 const SEVERITIES = ["error", "warning", "notice"];
-
-/** @param {Remedy} remedy */
-function remedyLine(remedy) {
-  const condition = remedy.condition && `${remedy.condition}: `;
-  if (!remedy.command) return box("remedy", sentence(condition + remedy.advice));
-  const control = remedyButton(remedy);
-  return control && box("remedy", capitalized(condition), control);
-}
 
 /** @param {Problem} problem */
 const problemRow = ({id, subject, severity, title, detail, message, fix, remedies}) =>
@@ -23,7 +15,7 @@ const problemRow = ({id, subject, severity, title, detail, message, fix, remedie
     strong(title ?? subject),
     muted(sentence(detail ?? message)),
     // Whoever has started the dashboard has the command, too.
-    isReadOnly() ? code(fix) : box("remedies", remedies?.map(remedyLine)),
+    isReadOnly() ? code(fix) : remedyList(remedies),
     detail !== message && more("Technical details", muted(message)),
   ]);
 

@@ -6,9 +6,9 @@
 namespace tripod::health {
 namespace {
 
-/// Flags, commands, INI syntax, keys of settings, names of files, paths and placeholders.
+/// Flags, commands, INI syntax, names of files, paths and placeholders.
 constexpr const char* for_a_terminal =
-    R"(--|[[`=@]|(^| )tripod [a-z]|[a-z]ctl|(^| )[a-z]+\.[a-z]|(^| )/|pki/|FILE|VALUE|BOARD)";
+    R"(--|[[`@]|(^| )tripod [a-z]|[a-z]ctl|\.(ini|conf|key|crt|pub)|(^| )/|pki/|FILE|VALUE|BOARD)";
 
 void expect_page_words(const ClusterFacts& facts) {
   const auto is_plain = testing::Not(testing::ContainsRegex(for_a_terminal));

@@ -46,7 +46,8 @@ TEST_F(DamageRecord, counts_an_incident_once_and_writes_only_news) {
   EXPECT_EQ(disk_.operations(), 1U);
   record({"etcd log", "no majority", "tripod logs BOARD"});
   EXPECT_EQ(health::to_text(problems()),
-            "\nerror: one: damage in etcd log: no majority\n  -> tripod logs one\n");
+            "\nerror: one: its card or disk has damaged data: damage in etcd log: no majority\n  "
+            "-> tripod logs one\n");
   record({.subject = "etcd log", .is_healed = true});
   EXPECT_EQ(report().found, 1);
   EXPECT_EQ(report().healed, 1);
