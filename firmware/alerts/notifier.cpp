@@ -35,11 +35,29 @@ AlertRecord decode_record(BytesView text) {
   return record;
 }
 
-Notifier::Notifier(os::World world, std::string file)
-    : world_(world), file_(std::move(file)), log_(world.log, "alerts") {
-  const Bytes text = world.storage.read_file(file_, file_bytes_max).value_or("");
-  for (const std::string_view line : split(text, '\n'))
-    tracker_.merge({decode_record(line)}, world.clock.wall_now());
+Records read_records(os::Storage& storage, const std::string& file) {
+  Records records;
+  const Bytes text = storage.read_file(file, file_bytes_max).value_or("");
+  for (const std::string_view line : split(text, '\n')) {
+    if (AlertRecord record = decode_record(line); !record.alert.empty())
+      records.push_back(std::move(record));
+  }
+  return records;
+}
+
+Duration interval_of(const Options& options) {
+  const Duration for_alerts = std::min<Duration>(options.patience / 3, interval_max);
+  return options.heartbeat_url.empty()
+             ? for_alerts
+             : std::min<Duration>(for_alerts, options.heartbeat_interval / 2);
+}
+
+Notifier::Notifier(os::World world, std::string file, std::function<void()> on_records)
+    : world_(world),
+      file_(std::move(file)),
+      on_records_(std::move(on_records)),
+      log_(world.log, "alerts") {
+  tracker_.merge(read_records(world.storage, file_), world.clock.wall_now());
 }
 
 void Notifier::configure(const Options& options) {
@@ -51,13 +69,6 @@ void Notifier::configure(const Options& options) {
   }
   options_ = options;
   next_attempt_ = next_heartbeat_ = {};
-}
-
-Duration Notifier::interval() const {
-  const Duration for_alerts = std::min<Duration>(options_.patience / 3, interval_max);
-  return options_.heartbeat_url.empty()
-             ? for_alerts
-             : std::min<Duration>(for_alerts, options_.heartbeat_interval / 2);
 }
 
 protocol::AlertsReport Notifier::report() const {
@@ -79,6 +90,7 @@ Tracker::Round Notifier::round() const {
 Task<void> Notifier::merge(Records sent) {
   if (!tracker_.merge(sent, world_.clock.wall_now())) co_return;
   clear_failure();
+  if (on_records_) on_records_();
   co_await save();
 }
 
@@ -154,11 +166,6 @@ Task<Result<>> Notifier::send_heartbeat() {
   next_heartbeat_ = answer ? began + options_.heartbeat_interval : began;
   if (!answer) co_return std::unexpected(answer.error());
   co_return Result<>{};
-}
-
-Task<void> Notifier::forget() {
-  configure({});
-  if (!std::exchange(tracker_, {}).records().empty()) co_await save();
 }
 
 void Notifier::clear_failure() {

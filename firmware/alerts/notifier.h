@@ -18,13 +18,16 @@ struct Duties {
   std::string own_board = {};  // also the alerts about this board that no other board can know
 };
 
+/// The time from one round to the next.
+Duration interval_of(const Options& options);
+
 class Notifier {
  public:
-  /// Reads `file`.
-  Notifier(os::World world, std::string file);
+  /// Reads `file`. `on_records` is called when the records have changed, before they are written.
+  Notifier(os::World world, std::string file, std::function<void()> on_records = {});
 
   void configure(const Options& options);
-  Duration interval() const;
+  Duration interval() const { return interval_of(options_); }
   protocol::AlertsReport report() const;
 
   /// Takes in what other boards have sent.
@@ -36,8 +39,6 @@ class Notifier {
   Task<void> send_now(health::Problem problem);
   Task<Result<>> send_test(std::string board);
   Task<Result<>> send_heartbeat();
-  /// The board has left its cluster.
-  Task<void> forget();
 
  private:
   Tracker::Round round() const;
@@ -48,6 +49,7 @@ class Notifier {
 
   os::World world_;
   std::string file_;
+  std::function<void()> on_records_;
   Logger log_;
   Options options_;
   Tracker tracker_;
@@ -61,5 +63,7 @@ class Notifier {
 std::string encode_record(const AlertRecord& record);
 /// What is no record gets no name, so that the tracker ignores it.
 AlertRecord decode_record(BytesView text);
+/// Of a notifier's file; none if it cannot be read. Blocks.
+Records read_records(os::Storage& storage, const std::string& file);
 
 }  // namespace tripod::alerts

@@ -5,5 +5,5 @@ tripod_library(appliance COLD
           server.cpp slots/board_slots.cpp slots/slot_trial.cpp status_screen.cpp
           slots/reset_tests.cpp slots/slot_settings.cpp supervisor.cpp upkeep.cpp
   DEPS tripod_boards_replication
-       tripod_monitor tripod_management tripod_update tripod_boards tripod_linux tripod_pki tripod_ini tripod_sensors
+       tripod_management tripod_update tripod_boards tripod_linux tripod_pki tripod_ini tripod_sensors
        tripod_async)

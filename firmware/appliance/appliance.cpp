@@ -2,7 +2,6 @@
 
 #include <format>
 
-#include "firmware/admin/consoles/console_access.h"
 #include "firmware/appliance/boot/boot.h"
 #include "firmware/appliance/boot/clock_floor.h"
 #include "firmware/appliance/boot/managed_card.h"
@@ -14,10 +13,9 @@
 #include "firmware/appliance/start_report.h"
 #include "firmware/appliance/status_screen.h"
 #include "firmware/appliance/upkeep.h"
-#include "firmware/backup/job.h"
 #include "firmware/management/agent.h"
+#include "firmware/management/console/console_url.h"
 #include "firmware/management/linux_system.h"
-#include "firmware/monitor/health_monitor.h"
 #include "firmware/protocol/faults.h"
 #include "platform/base/text.h"
 #include "platform/boards/drivers/drivers.h"
@@ -179,13 +177,11 @@ void Appliance::run(Result<> mounted) {
   start_watchdog();
   start_trial();
   agent_ = std::make_unique<management::Agent>(
-      management::Agent::Options{.layout = layout_of(booted_),
-                                 .backup_command = operations::backup_job_command,
-                                 .monitor =
-                                     [this](management::Agent* agent) {
-                                       return operations::monitor_health(agent, &machine_);
-                                     },
-                                 .trial = booted_.trial},
+      management::Agent::Options{
+          .layout = layout_of(booted_),
+          .has_monitor = true,
+          .print = [](std::string_view line) { say(std::format("{}\n", line)); },
+          .trial = booted_.trial},
       machine_.world(), system_, *this, log_store_);
   agent_->start();
   start_network();
@@ -344,7 +340,7 @@ std::vector<std::string> Appliance::browser_urls() const {
   std::vector<std::string> urls;
   if (!agent_ || !network_) return urls;
   std::ranges::transform(agent_->console().hosts(), std::back_inserter(urls),
-                         operations::console_url);
+                         management::console_url);
   if (agent_->fingerprint().empty()) return urls;
   const bool is_name_taken = std::ranges::any_of(responders_, [](const auto& each) {
     const auto& [key, responder] = each;

@@ -4,9 +4,7 @@
 
 #include "firmware/appliance/boot/boot.h"
 #include "firmware/appliance/supervisor.h"
-#include "firmware/backup/job.h"
 #include "firmware/management/linux_system.h"
-#include "firmware/monitor/health_monitor.h"
 #include "platform/boards/containers/ending.h"
 #include "platform/boards/replication/jobs.h"
 #include "platform/boards/system/command.h"
@@ -43,16 +41,13 @@ Result<> run_service(ServiceOptions options) {
   const auto machine = linux_os::Machine::create(LogLevel::info);
   linux_os::Loop& loop = machine->loop();
   management::LinuxSystem linux_system(*machine);
-  const auto monitor = [&](management::Agent* agent) {
-    return operations::monitor_health(agent, machine.get());
-  };
-  const auto supervisor = TRY(Supervisor::open(
-      std::move(options), {.backup_command = operations::backup_job_command, .monitor = monitor},
-      {.world = machine->world(),
-       .system = linux_system,
-       .print = [](std::string_view line) { say(std::format("{}\n", line)); },
-       .power = ask_systemd,
-       .kill_pods = kill_pods}));
+  const auto supervisor =
+      TRY(Supervisor::open(std::move(options), {.has_monitor = true},
+                           {.world = machine->world(),
+                            .system = linux_system,
+                            .print = [](std::string_view line) { say(std::format("{}\n", line)); },
+                            .power = ask_systemd,
+                            .kill_pods = kill_pods}));
   Scope ending(loop);
   bool is_ending = false;
   loop.on_signal(sigchld, [&] { linux_system.launcher().reap(); });

@@ -66,6 +66,7 @@ Result<std::unique_ptr<Supervisor>> Supervisor::open(ServiceOptions options,
   }
   agent.layout = {file, data_dir_of(storage, file)};
   agent.program = options.program;
+  agent.print = dependencies.print;
   agent.listen_ip = options.listen_ip;
   std::ignore = storage.make_directories(agent.layout.state(""), 0700);
   std::unique_ptr<Supervisor> supervisor(

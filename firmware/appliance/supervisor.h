@@ -13,7 +13,7 @@ class Supervisor final : public management::Host {
   struct Dependencies {
     os::World world;
     management::OperatingSystem& system;
-    std::function<void(std::string_view line)> print;  // of the server's output
+    std::function<void(std::string_view line)> print;  // of its children's output
     /// Asks the operating system to reboot or to shut down. It ends the supervisor later.
     std::function<Result<>(management::PowerAction)> power;
     /// Kills the containers and stops the volumes that outlive a server. Any thread.

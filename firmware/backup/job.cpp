@@ -1,7 +1,5 @@
 // `tripod backup-job`, which a board runs on its schedule.
 
-#include "firmware/backup/job.h"
-
 #include <algorithm>
 
 #include "firmware/admin/boards/jobs.h"
@@ -262,8 +260,6 @@ Command run_as_holder(BackupJob* job) {
 }
 
 }  // namespace
-
-static_assert(protocol::RunBackupJob::command == backup_job_command);
 
 Command backup_job(Context* context, protocol::RunBackupJob request) {
   const os::World& world = context->world;

@@ -13,7 +13,10 @@
 #include "firmware/appliance/slots/board_slots.h"
 #include "firmware/cli/arguments.h"
 #include "firmware/cli/dispatch.h"
+#include "firmware/cli/loop_task.h"
+#include "firmware/management/monitor/messages.h"
 #include "firmware/management/version.h"
+#include "firmware/monitor/health_monitor.h"
 #include "firmware/node/check_files.h"
 #include "firmware/node/config/config.h"
 #include "firmware/node/config/plausible.h"
@@ -35,6 +38,7 @@
 #include "platform/boards/replication/replicas.h"
 #include "platform/boards/supervise/heartbeat.h"
 #include "platform/boards/system/host.h"
+#include "platform/boards/system/host_services.h"
 #include "platform/ini/problems.h"
 #include "platform/linux/crash/backtrace.h"
 #include "platform/linux/crash/hang_detector.h"
@@ -43,6 +47,7 @@
 #include "platform/linux/files/file_reader.h"
 #include "platform/linux/files/uncached_file.h"
 #include "platform/linux/machine.h"
+#include "platform/linux/net/socket_activation.h"
 #include "platform/linux/net/udp.h"
 
 namespace tripod::cli {
@@ -180,6 +185,18 @@ int keep_containers(std::span<const std::string> arguments) {
   return 0;
 }
 
+int run_monitor(std::span<const std::string> arguments) {
+  auto machine = linux_os::Machine::create(LogLevel::info);
+  auto supervisor = linux_os::stream_of_input(machine->loop());
+  if (arguments.size() != 2 || !supervisor)
+    return wrong_usage("monitor: only a board's supervisor starts it; see `tripod status`");
+  boards::HostServices services(machine->loop());
+  const Result<> ended = run_task(
+      *machine, operations::run_monitor(machine->world(), &services, {arguments[0], arguments[1]},
+                                        std::move(*supervisor)));
+  return ended ? 0 : complain(ended.error().message);
+}
+
 }  // namespace
 
 int check_config(std::string_view, std::span<const std::string> arguments) {
@@ -291,6 +308,7 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   if (command == replica_command) return boards::replication::run_job(arguments.subspan(1));
   if (command == "pause") boards::hold_process_namespace();  // in pods that share processes
   if (command == keeper_command) return keep_containers(arguments.subspan(1));
+  if (command == management::monitor_command) return run_monitor(arguments.subspan(1));
   return dispatch(program, arguments);
 }
 

@@ -14,6 +14,7 @@ tripod_library(management COLD
           diagnostics/shared_settings.cpp diagnostics/status.cpp diagnostics/trends.cpp
           healing/damage_rules.cpp healing/file_healer.cpp healing/second_copies.cpp
           console/job_history.cpp console/local_ca.cpp releases/channel.cpp releases/channel_poller.cpp
+          monitor/json_lines.cpp monitor/monitor_process.cpp
           command_lock.cpp identity.cpp job_process.cpp linux_system.cpp profile.cpp
           writes/write_history.cpp writes/write_sample.cpp ${commit_source}
   DEPS tripod_node tripod_etcd_backup tripod_boards tripod_boards_pod_network tripod_linux)

@@ -8,6 +8,7 @@
 #include "firmware/management/diagnostics/position.h"
 #include "firmware/management/diagnostics/status.h"
 #include "firmware/management/protocol.h"
+#include "firmware/protocol/requests/programs.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/pki/authority.h"
@@ -16,6 +17,7 @@
 namespace tripod::management {
 namespace {
 
+constexpr const char* backup_job_command = protocol::RunBackupJob::command.data();
 constexpr std::uint64_t quota_memory_bytes = 128 << 20;  // limits as on the smallest board
 /// A command whose machine has vanished holds the lock for this long, and for the ping's timeout.
 constexpr std::chrono::seconds client_ping_interval{20};
@@ -61,7 +63,7 @@ Agent::Agent(Options options, os::World world, OperatingSystem& system, Host& ho
                  reload();
                }),
       backups_(log.world(), options_.layout, system.launcher(), options_.program,
-               options_.backup_command,
+               backup_job_command,
                [this] {
                  reload();
                  job_ended_.notify();
@@ -86,13 +88,29 @@ Agent::Agent(Options options, os::World world, OperatingSystem& system, Host& ho
       http::Admission{.ledger = &ledger_, .caller_of = caller_of});
 }
 
+MonitorProcess::Options Agent::monitor_options() {
+  const auto on_console_facts = [this](ConsoleFacts facts) {
+    if (facts.virtual_ips) scope_.spawn(console_.set_virtual_ips(std::move(*facts.virtual_ips)));
+    if (!facts.consoles.empty()) scope_.spawn(console_.learn(std::move(facts.consoles)));
+  };
+  const auto on_line = [this](std::string_view line) {
+    if (options_.print) options_.print(line);
+    log_.add(line);
+  };
+  return {.layout = options_.layout,
+          .supervisor_token = supervisor_token_,
+          .read_status = [this] { return status(); },
+          .on_console_facts = on_console_facts,
+          .on_line = on_line};
+}
+
 void Agent::start() {
   if (options_.trial) changes_.resume(*std::exchange(options_.trial, std::nullopt));
   scope_.spawn(log_.persist(options_.layout));
   scope_.spawn(poll());
   scope_.spawn(sample_trends());
   scope_.spawn(channel_.run());
-  if (options_.monitor) scope_.spawn(options_.monitor(this));
+  if (options_.has_monitor) scope_.spawn(monitor_.run());
 }
 
 Task<void> Agent::stop() {
@@ -100,6 +118,7 @@ Task<void> Agent::stop() {
   console_.stop();
   co_await server_->drain(world_.clock.now() + std::chrono::seconds(1));
   co_await scope_.join();
+  co_await monitor_.stop();
   co_await check_files(CheckReason::poll);
   for (JobProcess* job : {&backups_.job(), &claim_job_}) job->kill("the board stops");
 }
@@ -298,7 +317,7 @@ Task<protocol::Status> Agent::status() {
   status.claimed = identity_.claimed();
   status.change = phase;
   status.is_locked = lock_.is_held();
-  status.alerts = notifier_.report();
+  monitor_.add_to(status);
   status.backup_failure = backups_.failure();
   status.backup_running_s = backups_.running_for().count();
   // The list has no loopback addresses, but boards that share a machine have no other ones.
@@ -307,36 +326,8 @@ Task<protocol::Status> Agent::status() {
   co_return status;
 }
 
-Task<Result<node::Config>> Agent::configure_alerts() {
-  auto config = co_await async::run_on(world_.storage_lane, [this] {
-    const Layout& layout = options_.layout;
-    const auto load = [&](const std::string& file) {
-      return node::load_config(world_.storage.read_file(file, ini::file_bytes_max).value_or(""),
-                               layout.settings_file, {});
-    };
-    return load(layout.settings_file).or_else([&](const Error&) {
-      return load(layout.state("last-good.ini"));
-    });
-  });
-  if (config) notifier_.configure(config->alerts);
-  co_return config;
-}
-
-Task<bool> Agent::is_blank() {
-  return async::run_on(world_.storage_lane,
-                       [this] { return management::is_blank(world_.storage, options_.layout); });
-}
-
 Agent::Answer Agent::post_alerts_test(Request*) {
-  const node::Config config = CO_TRY(co_await configure_alerts());
-  const auto failure_of = [](const Result<>& sent) {
-    return sent ? "" : to_utf8(sent.error().message);
-  };
-  protocol::AlertsReport outcome{.has_webhook = !config.alerts.webhook.empty(),
-                                 .has_heartbeat = !config.alerts.heartbeat_url.empty()};
-  if (outcome.has_webhook) outcome.failure = failure_of(co_await notifier_.send_test(config.name));
-  if (outcome.has_heartbeat)
-    outcome.heartbeat_failure = failure_of(co_await notifier_.send_heartbeat());
+  const protocol::AlertsReport outcome = CO_TRY(co_await monitor_.test_alerts());
   co_return json::write_fields(outcome);
 }
 
@@ -502,7 +493,7 @@ Agent::Answer Agent::post_job(Request* request) {
   const bool is_backup = kind == "backup";
   CO_TRY(is_backup
              ? backups_.start_now()
-             : claim_job_.start({options_.backup_command, options_.layout.settings_file, "--claim"},
+             : claim_job_.start({backup_job_command, options_.layout.settings_file, "--claim"},
                                 json::serialize(request->body)));
   if (!is_backup) claim_job_asked_at_ = world_.clock.now();
   const JobReport started = (is_backup ? backups_.job() : claim_job_).report();

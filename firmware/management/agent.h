@@ -1,7 +1,6 @@
 #pragma once
 // The management API of a board: listener, authentication and routes (README.md). Loop thread only.
 
-#include "firmware/alerts/notifier.h"
 #include "firmware/management/backups/backup_schedule.h"
 #include "firmware/management/changes/changes.h"
 #include "firmware/management/changes/probe_runner.h"
@@ -11,6 +10,7 @@
 #include "firmware/management/diagnostics/trends.h"
 #include "firmware/management/healing/file_healer.h"
 #include "firmware/management/identity.h"
+#include "firmware/management/monitor/monitor_process.h"
 #include "firmware/management/releases/channel_poller.h"
 #include "firmware/management/writes/write_history.h"
 #include "platform/http/server.h"
@@ -23,9 +23,8 @@ class Agent final : public http::Handler {
   struct Options {
     Layout layout;
     std::string program = "/proc/self/exe";
-    std::string backup_command;  // its command that makes a scheduled backup
-    /// Checks the cluster's health while the agent runs.
-    std::function<Task<void>(Agent*)> monitor = {};
+    bool has_monitor = false;  // without one, the board checks no health and sends no alerts
+    std::function<void(std::string_view line)> print = {};  // of the monitor's log
     std::string listen_ip = {};              // empty: all addresses, and answer discovery
     std::optional<JournalEntry> trial = {};  // from Journal::recover()
   };
@@ -39,7 +38,7 @@ class Agent final : public http::Handler {
   /// The files may have changed.
   void reload() {
     poll_now_.notify();
-    reloaded_.notify();
+    monitor_.reload();
     channel_.reload();
   }
   /// Heals damaged keys and settings, and brings their second copies up to date.
@@ -47,14 +46,6 @@ class Agent final : public http::Handler {
   /// Empty unless the board is unclaimed.
   std::string fingerprint() const;
   ConsoleLauncher& console() { return console_; }
-
-  // For the monitor.
-  Task<protocol::Status> status();
-  /// Reads the settings, or else the last good ones, and gives them to the notifier.
-  Task<Result<node::Config>> configure_alerts();
-  Task<bool> is_blank();
-  alerts::Notifier& notifier() { return notifier_; }
-  Task<Result<>> wait_for_reload() { return reloaded_.wait(); }
   /// The server takes the problems for its metric only with this.
   const std::string& supervisor_token() const { return supervisor_token_; }
 
@@ -64,6 +55,8 @@ class Agent final : public http::Handler {
   struct Request;
   using Answer = Task<Result<json::Value>>;
 
+  MonitorProcess::Options monitor_options();
+  Task<protocol::Status> status();
   Task<void> poll();
   Duration time_to_scrub() const;
   Task<void> refresh_identity();
@@ -128,11 +121,10 @@ class Agent final : public http::Handler {
   ConsoleLauncher console_;
   Identity identity_;
   std::shared_ptr<const tls::Context> context_;
-  alerts::Notifier notifier_{log_.world(), options_.layout.data_dir + "/alerts-told"};
   ChannelPoller channel_{world_, options_.layout};
   std::string supervisor_token_ = std::format("{:016x}", world_.entropy.next());
+  MonitorProcess monitor_{monitor_options(), log_.world(), system_.launcher()};
   async::Signal poll_now_;
-  async::Signal reloaded_;
   bool listening_ = false;
   bool claiming_ = false;
 };

@@ -19,6 +19,17 @@ bool takes_part_in_operation(const Board& board) {
 
 }  // namespace
 
+management::ConsoleFacts console_facts_of(const Cluster& cluster) {
+  management::ConsoleFacts facts;
+  if (cluster.has_quorum()) {
+    const NameSet ips = virtual_ips_of(cluster);
+    facts.virtual_ips.emplace(ips.begin(), ips.end());
+  }
+  for (const Board& board : updatable_consoles(cluster))
+    facts.consoles.push_back(*board.status.console);
+  return facts;
+}
+
 Task<void> ConsoleSync::on_survey(const Context* context, const Cluster* cluster,
                                   std::string own_name) {
   const Logger log(context->world.log, "console");
@@ -26,7 +37,7 @@ Task<void> ConsoleSync::on_survey(const Context* context, const Cluster* cluster
     // The problem LocalCaMissing lasts for as long as this fails.
     const Result<> sent =
         co_await async::with_timeout(context->world.clock, 2 * status_timeout,
-                                     sync_local_ca(*context, cluster, console_.layout(), own_name));
+                                     sync_local_ca(*context, cluster, layout_, own_name));
     if (!sent)
       log.warn("the local CA is not passed on yet", LogField("error", sent.error().message));
   }
@@ -38,16 +49,9 @@ Task<void> ConsoleSync::on_survey(const Context* context, const Cluster* cluster
 
 Task<Result<>> ConsoleSync::sync_consoles(const Context* context, const Cluster* cluster,
                                           std::string own_name) {
-  if (cluster->has_quorum()) {
-    const NameSet ips = virtual_ips_of(*cluster);
-    co_await console_.set_virtual_ips(std::vector<std::string>(ips.begin(), ips.end()));
-  }
   const std::vector<Board> boards = updatable_consoles(*cluster);
   if (boards.empty()) co_return Result<>{};
-  std::vector<protocol::ConsoleStatus> statuses;
-  std::ranges::transform(boards, std::back_inserter(statuses),
-                         [](const Board& board) { return *board.status.console; });
-  co_await console_.learn(statuses);
+  const std::vector<protocol::ConsoleStatus> statuses = console_facts_of(*cluster).consoles;
   if (boards.front().name != own_name ||
       std::ranges::any_of(cluster->boards, takes_part_in_operation))
     co_return Result<>{};
@@ -74,7 +78,7 @@ Task<Result<>> ConsoleSync::sync_consoles(const Context* context, const Cluster*
 Task<Result<>> ConsoleSync::check_certificate(Context context, const Cluster* cluster,
                                               bool boards_agree) {
   const Profile profile = co_await async::run_on(context.world.storage_lane, [&] {
-    return management::read_profile(context.world.storage, console_.layout());
+    return management::read_profile(context.world.storage, layout_);
   });
   const auto credentials = console_credentials_in(profile);
   if (!credentials) co_return Result<>{};

@@ -1,16 +1,19 @@
 #pragma once
-// Keeps the consoles of a cluster alike, after each survey of a supervisor's monitor. Every board
+// Keeps the consoles of a cluster alike, after each survey of the monitor. Every board
 // takes over the shared facts, and the first one passes on the local CA and renews the shared
 // certificate. Loop thread only.
 
 #include "firmware/admin/boards/inventory.h"
-#include "firmware/management/console/console_launcher.h"
+#include "firmware/management/monitor/messages.h"
 
 namespace tripod::operations {
 
+/// What the supervisor takes over for its own console.
+management::ConsoleFacts console_facts_of(const Cluster& cluster);
+
 class ConsoleSync {
  public:
-  explicit ConsoleSync(management::ConsoleLauncher& console) : console_(console) {}
+  explicit ConsoleSync(management::Layout layout) : layout_(std::move(layout)) {}
 
   Task<void> on_survey(const Context* context, const Cluster* cluster, std::string own_name);
 
@@ -19,7 +22,7 @@ class ConsoleSync {
                                std::string own_name);
   Task<Result<>> check_certificate(Context context, const Cluster* cluster, bool boards_agree);
 
-  management::ConsoleLauncher& console_;
+  management::Layout layout_;
   std::string checked_;  // all that the last good check has depended on
 };
 

@@ -2,17 +2,20 @@
 
 #include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/admin/boards/connection_pool.h"
+#include "firmware/alerts/notifier.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/management/diagnostics/status.h"
+#include "firmware/management/monitor/json_lines.h"
 #include "firmware/monitor/console_sync.h"
-#include "platform/boards/system/host_services.h"
+#include "platform/base/encoding/base64.h"
+#include "platform/base/encoding/utf8.h"
 #include "platform/os/text_file.h"
 
 namespace tripod::operations {
 namespace {
 
-/// Changes come in bursts, and each round asks all boards.
-constexpr Duration round_pause_min = std::chrono::seconds(2);
+using management::MonitorAnswer;
+using management::MonitorRequest;
 
 class NullConsole final : public Console {
  public:
@@ -79,63 +82,148 @@ health::ClusterFacts facts_for_monitor(const Cluster& cluster) {
   return facts;
 }
 
-Task<void> publish_problems(management::Agent* agent, os::World world, const node::Config* config,
-                            health::ClusterFacts facts) {
-  const health::Problems problems = health::diagnose(facts, world.clock.wall_now());
+class Monitor {
+ public:
+  Monitor(os::World world, os::HostServices& services, const management::Layout& layout,
+          std::unique_ptr<os::Stream> supervisor)
+      : world_(world),
+        layout_(layout),
+        context_{.services = services, .world = world, .console = console_, .pool = &pool_},
+        notifier_(world, management::alert_records_file(layout), [this] { report(); }),
+        console_sync_(layout),
+        scope_(world.executor),
+        supervisor_(
+            std::move(supervisor), [this](const json::Value& message) { on_request(message); },
+            [this] { closed_.notify(); }) {}
+
+  Task<Result<>> run();
+
+ private:
+  void on_request(const json::Value& message);
+  Task<void> serve(MonitorRequest request);
+  Task<management::ConsoleFacts> check_health(const node::Config* config, MonitorRequest request);
+  Task<void> send_alerts(const health::ClusterFacts* facts, const health::Problems* problems,
+                         std::string own_name);
+  Task<protocol::AlertsReport> test_alerts(const node::Config* config);
+  void report(std::optional<MonitorAnswer> answer = {});
+  void report_while_busy();
+
+  os::World world_;
+  management::Layout layout_;
+  NullConsole console_;
+  ConnectionPool pool_;
+  Context context_;
+  alerts::Notifier notifier_;
+  ConsoleSync console_sync_;
+  std::vector<std::string> hosts_;  // of the last survey
+  int open_requests_ = 0;
+  std::unique_ptr<os::Operation> next_report_;
+  async::Signal closed_;
+  Scope scope_;
+  management::JsonLines supervisor_;
+};
+
+Task<Result<>> Monitor::run() {
+  const Result<> anonymous = context_.use_credentials({});
+  CHECK(anonymous.has_value());
+  const Result<> closed = co_await closed_.wait();
+  scope_.cancel();
+  co_await scope_.join();
+  co_await pool_.close();
+  co_await context_.close();
+  co_return closed;
+}
+
+void Monitor::on_request(const json::Value& message) {
+  MonitorRequest request;
+  json::read_fields(message, request);
+  if (!scope_.cancelled()) scope_.spawn(serve(std::move(request)));
+}
+
+Task<void> Monitor::serve(MonitorRequest request) {
+  const auto config = node::load_config(from_base64(request.settings_base64).value_or(""),
+                                        layout_.settings_file, {});
+  CHECK(config && request.status.alerts, "the supervisor sends only valid requests");
+  ++open_requests_;
+  report_while_busy();
+  notifier_.configure(config->alerts);
+  // The file lacks what an earlier monitor has sent while the disk was full or read-only.
+  co_await notifier_.merge(request.status.alerts->records);
+  MonitorAnswer answer{.id = request.id};
+  if (request.task == management::MonitorTask::test_alerts) {
+    answer.test_outcome = co_await test_alerts(&*config);
+  } else {
+    answer.console = co_await check_health(&*config, std::move(request));
+  }
+  report(std::move(answer));
+  --open_requests_;
+  if (open_requests_ == 0) next_report_.reset();
+  world_.board.release_memory();
+}
+
+Task<management::ConsoleFacts> Monitor::check_health(const node::Config* config,
+                                                     MonitorRequest request) {
+  co_await use_board_certificate(&context_, config);
+  Cluster cluster = co_await survey_for_monitor(&context_, config, std::move(request.status),
+                                                std::exchange(hosts_, {}));
+  co_await add_claim_folders(&context_, &cluster);
+  if (scope_.cancelled()) co_return management::ConsoleFacts();  // The others only seem silent.
+  std::ranges::transform(cluster.boards, std::back_inserter(hosts_), &Board::address);
+  const health::ClusterFacts facts = facts_for_monitor(cluster);
+  const health::Problems problems = health::diagnose(facts, world_.clock.wall_now());
+  co_await send_alerts(&facts, &problems, config->name);
+  http::RequestHead head{.method = "PUT", .path = "/problems"};
+  head.headers.add(std::string(protocol::supervisor_token_header), request.supervisor_token);
+  std::ignore = co_await management::ask_server(world_, config->metrics.listen, std::move(head),
+                                                json::serialize(health::to_json(problems)));
+  co_await console_sync_.on_survey(&context_, &cluster, config->name);
+  co_return console_facts_of(cluster);
+}
+
+Task<void> Monitor::send_alerts(const health::ClusterFacts* facts, const health::Problems* problems,
+                                std::string own_name) {
   alerts::Records sent;
-  for (const health::BoardFacts& board : facts.boards) {
+  for (const health::BoardFacts& board : facts->boards) {
     if (board.status.alerts)
       std::ranges::copy(board.status.alerts->records, std::back_inserter(sent));
   }
-  co_await agent->notifier().merge(std::move(sent));
-  const alerts::Duties duties{.all_alerts = alerts::choose_sender(facts) == config->name,
-                              .heartbeat = alerts::sends_heartbeat(facts, config->name)};
-  co_await agent->notifier().notify(&facts, &problems, duties);
-  http::RequestHead head{.method = "PUT", .path = "/problems"};
-  head.headers.add(std::string(protocol::supervisor_token_header), agent->supervisor_token());
-  std::ignore = co_await management::ask_server(world, config->metrics.listen, std::move(head),
-                                                json::serialize(health::to_json(problems)));
+  co_await notifier_.merge(std::move(sent));
+  const alerts::Duties duties{.all_alerts = alerts::choose_sender(*facts) == own_name,
+                              .heartbeat = alerts::sends_heartbeat(*facts, own_name)};
+  co_await notifier_.notify(facts, problems, duties);
+}
+
+Task<protocol::AlertsReport> Monitor::test_alerts(const node::Config* config) {
+  const auto failure_of = [](const Result<>& sent) {
+    return sent ? "" : to_utf8(sent.error().message);
+  };
+  protocol::AlertsReport outcome{.has_webhook = !config->alerts.webhook.empty(),
+                                 .has_heartbeat = !config->alerts.heartbeat_url.empty()};
+  if (outcome.has_webhook) outcome.failure = failure_of(co_await notifier_.send_test(config->name));
+  if (outcome.has_heartbeat)
+    outcome.heartbeat_failure = failure_of(co_await notifier_.send_heartbeat());
+  co_return outcome;
+}
+
+void Monitor::report(std::optional<MonitorAnswer> answer) {
+  supervisor_.send(json::write_fields(management::MonitorReport{
+      notifier_.report(), protocol::report_faults(world_.log.faults()), std::move(answer)}));
+}
+
+void Monitor::report_while_busy() {
+  next_report_ =
+      world_.clock.call_at(world_.clock.now() + management::monitor_report_interval, [this] {
+        report();
+        report_while_busy();
+      });
 }
 
 }  // namespace
 
-Task<void> monitor_health(management::Agent* agent, linux_os::Machine* machine) {
-  const async::ScopeCore& scope = co_await async::current_scope();
-  NullConsole console;
-  ConnectionPool pool;
-  boards::HostServices host(machine->loop());
-  Context context{.services = host, .world = machine->world(), .console = console, .pool = &pool};
-  const Result<> anonymous = context.use_credentials({});
-  CHECK(anonymous.has_value());
-  alerts::Notifier& notifier = agent->notifier();
-  std::optional<node::Config> config;  // the last that could be read: a card may fail altogether
-  std::vector<std::string> hosts;
-  ConsoleSync console_sync(agent->console());
-  while (co_await async::sleep_for(context.world.clock,
-                                   std::min(round_pause_min, notifier.interval()))) {
-    if (auto read = co_await agent->configure_alerts()) {
-      config = std::move(*read);
-    } else if (co_await agent->is_blank()) {
-      config.reset();
-      hosts.clear();
-      co_await notifier.forget();
-    }
-    if (config && config->has(node::Role::etcd)) {
-      co_await use_board_certificate(&context, &*config);
-      protocol::Status own = co_await agent->status();
-      Cluster cluster =
-          co_await survey_for_monitor(&context, &*config, std::move(own), std::exchange(hosts, {}));
-      co_await add_claim_folders(&context, &cluster);
-      if (scope.cancelled()) break;  // The others only seem to be silent.
-      std::ranges::transform(cluster.boards, std::back_inserter(hosts), &Board::address);
-      co_await publish_problems(agent, context.world, &*config, facts_for_monitor(cluster));
-      co_await console_sync.on_survey(&context, &cluster, config->name);
-    }
-    const Duration rest = std::max(notifier.interval() - round_pause_min, Duration::zero());
-    std::ignore = co_await async::with_timeout(context.world.clock, rest, agent->wait_for_reload());
-  }
-  co_await pool.close();
-  co_await context.close();
+Task<Result<>> run_monitor(os::World world, os::HostServices* services, management::Layout layout,
+                           std::unique_ptr<os::Stream> supervisor) {
+  Monitor monitor(world, *services, layout, std::move(supervisor));
+  co_return co_await monitor.run();
 }
 
 }  // namespace tripod::operations

@@ -1,13 +1,16 @@
 #pragma once
-// The health checks that a supervisor runs. It asks the boards as `tripod status` does, so it needs
-// neither its own server nor a quorum. The problems go to the notifier and to the server's metric.
+// `tripod monitor`, the child of a supervisor that checks the cluster's health. It asks the boards
+// as `tripod status` does, so it needs neither its own server nor a quorum. The problems go to the
+// notifier and to the server's metric. management/monitor/monitor_process.h is the other side.
 
-#include "firmware/management/agent.h"
-#include "platform/linux/machine.h"
+#include "firmware/management/host.h"
+#include "platform/os/board.h"
+#include "platform/os/host_services.h"
 
 namespace tripod::operations {
 
-/// Until its scope is cancelled. It does nothing on a worker or a blank board.
-Task<void> monitor_health(management::Agent* agent, linux_os::Machine* machine);
+/// Answers the supervisor's requests until it closes the stream.
+Task<Result<>> run_monitor(os::World world, os::HostServices* services, management::Layout layout,
+                           std::unique_ptr<os::Stream> supervisor);
 
 }  // namespace tripod::operations

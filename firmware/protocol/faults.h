@@ -22,6 +22,7 @@ inline constexpr FaultId ingress{"IngressNotServing"};
 inline constexpr FaultId kubelet{"PodsCannotRun"};
 inline constexpr FaultId local_name_conflict{"LocalNameConflict"};
 inline constexpr FaultId local_name_service{"LocalNameNotServed"};
+inline constexpr FaultId monitor{"MonitorNotRunning"};
 inline constexpr FaultId oidc_issuer{"IssuerUnusable"};
 inline constexpr FaultId plugin{"PluginNotRegistered"};
 inline constexpr FaultId pod_network{"PodNetworkFails"};

@@ -72,15 +72,14 @@ FIRMWARE |= {
     "firmware/management": set(PLATFORM) | {"firmware/protocol", "firmware/alerts", "firmware/node", "firmware/etcd"},
     "firmware/admin": BELOW_OPERATIONS,
     "firmware/claims": BELOW_OPERATIONS | {"firmware/admin"},
-    "firmware/monitor": CLAIMS | {"platform/linux"},
+    "firmware/monitor": CLAIMS,
     "firmware/backup": CLAIMS | {"platform/linux"},
     "firmware/migration": CLAIMS | {"platform/linux"},
     "firmware/operations": CLAIMS | {"firmware/backup", "firmware/migration", "platform/linux"},
     "firmware/console": set(PLATFORM) | {"firmware/protocol", "firmware/health", "firmware/node", "firmware/management", "firmware/admin",
                                          "firmware/backup", "firmware/operations", "firmware/web"},
     # Process 1; the server and the monitor are its children.
-    "firmware/appliance": set(PLATFORM) | {"firmware/protocol", "firmware/node", "firmware/management", "firmware/update",
-                                           "firmware/admin", "firmware/monitor", "firmware/backup"},
+    "firmware/appliance": set(PLATFORM) | {"firmware/protocol", "firmware/node", "firmware/management", "firmware/update"},
     "firmware/cli": COMPOSED | CLAIMS | {"firmware/monitor", "firmware/operations", "firmware/appliance", "firmware/console"},
     "firmware": COMPOSED | {"firmware/node", "firmware/appliance", "firmware/cli"},  # main.cpp
 }

@@ -61,10 +61,6 @@ Task<Result<ConsoleCredentials>> make_console_credentials(os::World world, std::
   co_return ConsoleCredentials{std::move(hash), random_hex(world.entropy, 32)};
 }
 
-std::string console_url(const std::string& host) {
-  return node::url_of({true, host, management::console_port});
-}
-
 std::string console_notice(const Context& context, const std::string& host) {
   if (!context.checkpoint.is_on_board()) return "";
   return "\nOnce the boards have restarted, the console is at " +

@@ -2,9 +2,11 @@
 // The credentials of the web console, as operations make them and hand them to boards.
 
 #include "firmware/admin/changes/authorities.h"
-#include "firmware/management/console/console_state.h"
+#include "firmware/management/console/console_url.h"
 
 namespace tripod::operations {
+
+using management::console_url;
 
 inline constexpr std::size_t password_bytes_max = 1024;
 
@@ -18,7 +20,6 @@ Result<> check_password(std::string_view password);
 /// With a new session key, and without other keys. Takes seconds on a small board.
 Task<Result<management::ConsoleCredentials>> make_console_credentials(os::World world,
                                                                       std::string password);
-std::string console_url(const std::string& host);
 /// A line for the question of a set-up, whose page may lose its board. Empty for the command.
 std::string console_notice(const Context& context, const std::string& host);
 

@@ -29,7 +29,6 @@ class ConsoleLauncher {
   Task<void> set_virtual_ips(std::vector<std::string> ips);
   /// Where a browser finds the cluster's console, the best first. Empty if the board has none.
   std::vector<std::string> hosts() const;
-  const Layout& layout() const { return layout_; }
   void stop();
 
  private:

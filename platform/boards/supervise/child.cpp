@@ -136,7 +136,7 @@ Result<Child> start_child(const ChildSpec& spec) {
       // Mapped files and stacks count here, so it is wider than what was asked for.
       .address_space_bytes_max = grouped ? 0 : 4 * spec.memory_bytes_max};
   int pid = ::fork();
-  if (pid < 0) return os_failure("starting the server");
+  if (pid < 0) return os_failure("starting a process");
   if (pid == 0) become(prepared);
   return Child{pid, std::move(output.reader), std::move(heartbeat.reader)};
 }

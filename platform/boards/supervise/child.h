@@ -24,8 +24,9 @@ struct ChildSpec {
   /// About ten times the CPU weight of a kernel thread. Those do the I/O of pods, and no cgroup
   /// limits them.
   bool high_cpu_weight = false;
-  int input = -1;         // a descriptor for its standard input
-  Bytes input_text = {};  // or else what it reads there
+  int input = -1;               // a descriptor for its standard input
+  Bytes input_text = {};        // or else what it reads there
+  bool has_connection = false;  // or else a socket to its parent, which only a Launcher makes
 };
 
 struct Child {

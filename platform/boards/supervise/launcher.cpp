@@ -1,13 +1,22 @@
 #include "platform/boards/supervise/launcher.h"
 
+#include <format>
+
+#include "platform/base/check.h"
+#include "platform/boards/system/machine_state.h"
 #include "platform/linux/loop.h"
+#include "platform/linux/net/socket_activation.h"
 
 namespace tripod::boards {
 
 class LinuxLauncher::Handle final : public ChildHandle {
  public:
-  Handle(LinuxLauncher& launcher, Child child, ChildEvents events)
-      : launcher_(launcher), child_(std::move(child)), events_(std::move(events)) {
+  Handle(LinuxLauncher& launcher, Child child, ChildEvents events,
+         std::unique_ptr<os::Stream> connection = nullptr)
+      : launcher_(launcher),
+        child_(std::move(child)),
+        events_(std::move(events)),
+        connection_(std::move(connection)) {
     launcher_.running_[child_.pid] = this;
     if (launcher_.loop_ == nullptr) return;
     output_watch_ = launcher_.loop_->on_readable(child_.output.get(), [this] { read_output(); });
@@ -22,6 +31,11 @@ class LinuxLauncher::Handle final : public ChildHandle {
 
   int pid() const override { return child_.pid; }
   void signal(int number) override { signal_child(child_.pid, number); }
+  std::unique_ptr<os::Stream> take_connection() override { return std::move(connection_); }
+  std::uint64_t private_bytes() const override {
+    const Result<Bytes> status = read_text(std::format("/proc/{}/status", child_.pid));
+    return status ? kib_in(*status, "RssAnon:") << 10 : 0;
+  }
 
   void drain_output() {
     constexpr int reads_max = 8;  // more than a pipe holds
@@ -52,6 +66,7 @@ class LinuxLauncher::Handle final : public ChildHandle {
   LinuxLauncher& launcher_;
   Child child_;
   ChildEvents events_;
+  std::unique_ptr<os::Stream> connection_;
   std::uint64_t memory_kills_ = out_of_memory_kills();
   std::unique_ptr<os::Operation> output_watch_;
   std::unique_ptr<os::Operation> heartbeat_watch_;
@@ -59,8 +74,17 @@ class LinuxLauncher::Handle final : public ChildHandle {
 
 Result<std::unique_ptr<ChildHandle>> LinuxLauncher::start(const ChildSpec& spec,
                                                           ChildEvents events) {
-  Child child = TRY(start_child(spec));
-  return std::make_unique<Handle>(*this, std::move(child), std::move(events));
+  if (!spec.has_connection) {
+    Child child = TRY(start_child(spec));
+    return std::make_unique<Handle>(*this, std::move(child), std::move(events));
+  }
+  CHECK(loop_ != nullptr && spec.input < 0 && spec.input_text.empty());
+  linux_os::SocketPair sockets = TRY(linux_os::open_socket_pair(*loop_));
+  ChildSpec connected = spec;
+  connected.input = sockets.other.get();
+  Child child = TRY(start_child(connected));
+  return std::make_unique<Handle>(*this, std::move(child), std::move(events),
+                                  std::move(sockets.own));
 }
 
 std::vector<ChildEnd> LinuxLauncher::reap() {

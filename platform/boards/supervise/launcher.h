@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "platform/boards/supervise/child.h"
+#include "platform/os/network.h"
 
 namespace tripod::linux_os {
 class Loop;
@@ -29,6 +30,10 @@ class ChildHandle {
   virtual ~ChildHandle() = default;
   virtual int pid() const = 0;
   virtual void signal(int number) = 0;
+  /// The parent's end of ChildSpec::has_connection. Null without one, and from the second call on.
+  virtual std::unique_ptr<os::Stream> take_connection() { return nullptr; }
+  /// Its resident memory without the pages of its program, which it shares.
+  virtual std::uint64_t private_bytes() const { return 0; }
 };
 
 /// Outlives its handles.

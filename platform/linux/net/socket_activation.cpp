@@ -1,7 +1,9 @@
 #include "platform/linux/net/socket_activation.h"
 
+#include <fcntl.h>
 #include <sys/socket.h>
 
+#include <array>
 #include <cerrno>
 
 #include "platform/linux/net/tcp_stream.h"
@@ -44,6 +46,24 @@ Result<std::unique_ptr<os::Operation>> accept_from_input(
     stream->connected();
     on_stream(std::move(stream));
   });
+}
+
+Result<SocketPair> open_socket_pair(Loop& loop) {
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return std::unexpected(uv_error(-errno, "opening a socket pair"));
+  return SocketPair{adopt_stream(loop, ends[0]), Descriptor(ends[1])};
+}
+
+Result<std::unique_ptr<os::Stream>> stream_of_input(Loop& loop) {
+  int type = 0;
+  socklen_t size = sizeof(type);
+  if (::getsockopt(STDIN_FILENO, SOL_SOCKET, SO_TYPE, &type, &size) != 0 || type != SOCK_STREAM)
+    return fail(ErrorCode::invalid, "expected a socket as standard input");
+  // libuv never closes the standard descriptors.
+  const int copy = ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+  if (copy < 0) return std::unexpected(uv_error(-errno, "copying standard input"));
+  return adopt_stream(loop, copy);
 }
 
 }  // namespace tripod::linux_os

@@ -1,5 +1,5 @@
 #pragma once
-// A listening socket that one process opens and another one serves, as with inetd.
+// A socket that one process opens and another one serves, as with inetd.
 
 #include "platform/linux/descriptor.h"
 #include "platform/linux/loop.h"
@@ -14,5 +14,13 @@ std::uint16_t bound_port(const Descriptor& socket);
 /// Accepts on standard input until the operation is destroyed. Fails unless that is such a socket.
 Result<std::unique_ptr<os::Operation>> accept_from_input(
     Loop& loop, std::function<void(std::unique_ptr<os::Stream>)> accept);
+
+struct SocketPair {
+  std::unique_ptr<os::Stream> own;
+  Descriptor other;  // for a child's standard input
+};
+Result<SocketPair> open_socket_pair(Loop& loop);
+/// Fails unless standard input is a socket.
+Result<std::unique_ptr<os::Stream>> stream_of_input(Loop& loop);
 
 }  // namespace tripod::linux_os
