@@ -173,6 +173,8 @@ constexpr Check check_table[] = {
      Delay::normal, "cannot give an application the name that it asks for"},
     {CheckId::local_name_not_served, "LocalNameNotServed", Severity::warning, Needs::ready_board,
      Delay::normal, "cannot answer for the name of an application"},
+    {CheckId::monitor_not_running, "MonitorNotRunning", Severity::warning, Needs::board,
+     Delay::normal, "cannot check the cluster's health or send alerts"},
     {CheckId::no_time_server, "NoTimeServer", Severity::warning, Needs::board, Delay::day,
      "reaches no time server"},
     {CheckId::no_watchdog, "NoWatchdog", Severity::warning, Needs::board, Delay::normal,

@@ -98,6 +98,7 @@ enum class CheckId : std::uint8_t {
   issuer_unusable,
   local_name_conflict,
   local_name_not_served,
+  monitor_not_running,
   no_time_server,
   no_watchdog,
   object_quarantined,

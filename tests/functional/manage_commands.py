@@ -75,7 +75,7 @@ def test_a_broken_file_is_mended_and_a_crash_is_kept(t):
     lab, board = t.cluster, t.cluster.boards[1]
     with lab.background("logs", "board-2", "-f") as followed:
         followed.wait_for_line("the start", lambda line: "server started" in line, 60)
-        os.kill(int(run(["pgrep", "-P", board.pid()]).out), signal.SIGSEGV)
+        os.kill(int(run(["pgrep", "-P", board.pid(), "-f", "run --config"]).out), signal.SIGSEGV)
         followed.wait_for_line("the crash", lambda line: "signal 11" in line, 60)
     assert board.stop(60) and board.child.returncode == 0
     board.settings.write_text(f"{board.settings.read_text()}\nnonsense\n")

@@ -11,9 +11,9 @@ CLUSTER, LONG = False, True
 
 def test_boards_that_are_killed_blocked_or_reset_come_back(t):
     first = FirstRun(t).up()
-    server, = children_of(first.supervisor(3))
+    children = children_of(first.supervisor(3))
     first.tool("kill", "3")
-    assert not command_line(server)
+    assert children and not any(map(command_line, children))
     with socket.create_server((f"{first.prefix}13", tripod_cluster.API_PORT)):
         done = first.tool("start", "3", check=False)
         assert done.code == 1 and "the server of board-3 ended" in done.err and "in use" in done.err, done

@@ -1,6 +1,6 @@
 """The dependency diagram of the house: who may include and link whom.
 
-cli, main -> appliance, console -> operations -> backup, migration, monitor -> claims -> admin -> management -> node -> apps, update, balancer,
+cli, main -> console -> operations -> backup, migration, monitor -> claims -> admin, appliance -> management -> node -> apps, update, balancer,
 alerts, fencing, storage, kubelet, network, scheduler, controllers -> election, apiserver -> kube, etcd -> platform
 """
 

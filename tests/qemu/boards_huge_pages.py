@@ -15,7 +15,8 @@ import volume_lab
 
 CLUSTER, ON_REQUEST, TEST_SECONDS_MAX = False, True, 900
 OPTIONS = dataclasses.replace(volume_lab.options(), boards=("qemu-q35",), memory_mib=1024)  # below 512 MiB, the kernel turns them off
-PROCESSES = {"process 1": r"(?m)^ *(1) ", "server": r"(?m)^ *(\d+) .* run --config", "shim": r"(?m)^ *(\d+) .* keep-containers"}  # in ps
+PROCESSES = {"process 1": r"(?m)^ *(1) ", "server": r"(?m)^ *(\d+) .* run --config", "shim": r"(?m)^ *(\d+) .* keep-containers",
+             "monitor": r"(?m)^ *(\d+) .* monitor /"}  # in ps
 RELEASE_SECONDS, SAMPLES = 30, 3  # the server gives free memory back that often, and khugepaged fills the gaps in between
 
 

@@ -51,6 +51,8 @@ constexpr FaultRule fault_rules[] = {
     {faults::local_name_service,
      "free that port, or give the ingress controller its own address of the load balancer pool",
      nullptr},
+    {faults::monitor, "the board keeps restarting its monitor; this shows why that fails",
+     remedy::show_log},
     {faults::oidc_issuer, "start the issuer, or",
      [](const std::string&) {
        return remedy::choose_setting("apiserver.oidc-issuer-url", "URL", "name another issuer");
