@@ -17,6 +17,9 @@ using std::chrono::seconds;
 
 constexpr std::string_view member_settings =
     "# caf\xe9\n[node]\ndata-dir = /data\nroles = etcd\nname = one\n"
+    "[etcd]\nname = one\nadvertise-client-urls = http://127.0.0.1:2379\n"
+    "initial-advertise-peer-urls = http://127.0.0.1:2380\n"
+    "initial-cluster = one=http://127.0.0.1:2380\n"
     "[alerts]\nwebhook = http://192.168.1.2/hook\nheartbeat-url = http://192.168.1.2/ping\n";
 constexpr std::string_view worker_settings =
     "[kubelet]\napi-server = https://192.168.1.10:6443\nnode-ip = 192.168.1.14\n"
