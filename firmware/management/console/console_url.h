@@ -2,6 +2,7 @@
 // The address of a board's web console.
 
 #include "firmware/management/console/console_state.h"
+#include "firmware/node/provisioning/requests.h"
 
 namespace tripod::management {
 
