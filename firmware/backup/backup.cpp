@@ -5,8 +5,8 @@
 #include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/admin/boards/jobs.h"
 #include "firmware/admin/boards/lock.h"
-#include "firmware/admin/wait.h"
 #include "firmware/backup/commands.h"
+#include "firmware/backup/targets/targets.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/etcd/remote/remote_client.h"
@@ -14,14 +14,13 @@
 #include "firmware/management/identity.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
-#include "platform/boards/system/host.h"
 #include "platform/http/gzip.h"
 #include "platform/tls/stream.h"
 
 namespace tripod::operations {
 namespace {
 
-constexpr int volume_list_attempts_max = 5;
+constexpr Duration volume_list_retry_timeout = std::chrono::seconds(4);
 constexpr Duration busy_retry_delay = std::chrono::seconds(10);
 
 Task<Result<Bytes>> fetch_snapshot(os::World world, const Profile* profile,
@@ -57,9 +56,8 @@ Task<Result<Backup>> capture_cluster(Context* context, const Cluster* cluster) {
                       board.is_ready(), board.member().applied_index);
   });
   if (source == cluster->boards.end() || !source->status.etcd)
-    co_return refuse(
-        {.reason = "No board runs the cluster's database. See the problems in the overview."},
-        "no board has an etcd member that runs; see `tripod status`");
+    co_return refuse({.remedies = {remedy::show_status()}},
+                     "no board has an etcd member that runs");
   if (!cluster->has_quorum())
     context->warn("without a quorum, the backup may lack the last writes");
   const Authorities authorities = CO_TRY(co_await find_authorities(context, cluster));
@@ -95,37 +93,27 @@ Task<Result<Volumes>> volumes_to_save(Context* context, const Cluster* cluster) 
       co_return fail(ErrorCode::unavailable, "they cannot be read without a quorum");
     co_return parse_volumes(reported);
   }
-  for (int attempt = 1;; ++attempt) {
+  for (Wait wait(*context, volume_list_retry_timeout);;) {
     auto listing = co_await list_volumes(context, cluster);
     if (listing) co_return std::move(listing->volumes);
-    if (attempt == volume_list_attempts_max) co_return std::unexpected(listing.error());
-    CO_TRY(co_await context->pause());
+    CO_TRY(co_await wait.or_fail(std::unexpected(listing.error())));
   }
 }
 
-/// The command prints these warnings with its result. The page shows them apart.
-void add_warning(const Context& context, std::string& text, std::string_view warning,
-                 std::string_view advice = "") {
-  if (context.console.is_page()) return context.warn(as_sentence(warning));
-  text += std::format("warning: {}{}\n", warning, advice);
-}
-
 /// Names the claims that such a backup leaves out, and the invalid annotations.
-Task<std::string> warn_of_scope(Context* context, const Cluster* cluster,
-                                protocol::BackupScope scope) {
+Task<void> warn_of_scope(Context* context, const Cluster* cluster, protocol::BackupScope scope,
+                         Output* output) {
   const ClaimListing listing = (co_await list_claims(context, cluster)).value_or(ClaimListing());
   std::vector<std::string> left_out;
   for (const Claim& claim : listing.claims) {
     if (health::is_left_out(claim, scope)) left_out.push_back(claim.claim);
   }
-  std::string text;
-  if (!left_out.empty())
-    add_warning(*context, text,
-                context->words("it", "this backup") + " has no files of " + join(left_out, ", "),
-                "; see `tripod status`");
+  if (!left_out.empty()) {
+    output->text += std::format("warning: it has no files of {}\n", join(left_out, ", "));
+    output->remedies.push_back(remedy::show_status());
+  }
   for (const std::string& sentence : listing.invalid_annotations)
-    add_warning(*context, text, sentence);
-  co_return text;
+    output->text += std::format("warning: {}\n", sentence);
 }
 
 /// A claim that the new backup lacks keeps its last good one, unless that file was overwritten.
@@ -143,18 +131,16 @@ void carry_last_good_backups(const health::ClusterFacts& facts, WallTime now,
 /// A FILE without a folder or an extension, such as "now" or "ls", may be meant as a command.
 void warn_of_other_meaning(const Context& context, const Cluster& cluster,
                            const std::string& file) {
-  if (context.console.is_page()) return;
   const auto has_target = [](const Board& each) {
     return each.status.backup_interval_s.has_value();
   };
   if (file.find_first_of("./") == std::string::npos) {
-    context.warn(std::format(
-        "writing the file {}; a backup to backup.target is `tripod backup --now`, and `tripod "
-        "backup list` shows those backups",
-        file));
+    context.warn("writing the file " + file,
+                 {.remedies = {remedy::back_up_now().after("for a backup to the cluster's target"),
+                               remedy::ready_to_run(protocol::ListBackups{}, "list the backups")
+                                   .after("to see those backups")}});
   } else if (std::ranges::any_of(cluster.boards, has_target)) {
-    context.progress(std::format(
-        "writing the file {}; a backup to backup.target is `tripod backup --now`", file));
+    context.progress(std::format("writing the file {}, and nothing to the cluster's target", file));
   }
 }
 
@@ -165,43 +151,40 @@ Command run_scheduled_backup(Context* context) {
     return each.is_ready() && each.status.backup_interval_s;
   });
   if (board == cluster.boards.end())
-    co_return refuse(
-        {.reason = "No board that is ready has a backup target. Set up backups first."},
-        "no board that is ready has a backup.target; set one, or name a FILE");
+    co_return refuse({.remedies = {choose_backup_target(), remedy::back_up_to_file()}},
+                     "no board that is ready has a backup target");
   context->begin_step("Making the backup on " + board->name);
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  while (true) {
+  const BoardJob job{json::Object{{"kind", "backup"}},
+                     "the backup, which erases no data of claims"};
+  for (Wait wait(*context, context->timeout, busy_retry_delay);;) {
     context->progress(board->name + ": starting the backup, which goes on if this command ends");
-    const auto report =
-        CO_TRY(co_await run_board_job(context, *board, json::Object{{"kind", "backup"}}));
+    const auto report = CO_TRY(co_await run_board_job(context, *board, job));
     if (report.exit_code == 0) break;
-    if (report.exit_code != management::exit_backup_busy || context->world.clock.now() > deadline)
-      co_return refuse(
-          {.reason = "The backup has failed, or lacks some claims. Its log has the reason. Test "
-                     "the backup target, and see that all boards are on."},
-          "{}: {}", board->name, report.last_line);
+    const auto failure = refuse({.remedies = {remedy::show_log(board->name)}}, "{}: {}",
+                                board->name, report.last_line);
+    if (report.exit_code != management::exit_backup_busy) co_return failure;
     context->progress(report.last_line + "; waiting");
-    CO_TRY(co_await async::sleep_for(context->world.clock, busy_retry_delay));
+    CO_TRY(co_await wait.or_fail(failure));
   }
   const auto made = (co_await inspect(context, board->host)).status.last_backup;
   if (!made)
     co_return refuse(
-        {.reason = "The board has not confirmed the backup. Look for it in the list of backups."},
-        "{} has not recorded the backup; see `tripod backup list`", board->name);
-  std::string text =
-      context->words(std::format("The backup is in {}.\n", made->target), "The backup is saved.");
-  if (!made->warning.empty()) add_warning(*context, text, made->warning);
+        {.remedies = {remedy::ready_to_run(protocol::ListBackups{}, "list the backups")}},
+        "{} has not recorded the backup", board->name);
+  Output output{std::format("The backup is in {}.\n", made->target), json::write_fields(*made)};
+  if (!made->warning.empty()) output.text += std::format("warning: {}\n", made->warning);
   for (const protocol::ClaimBackup& saved : made->claims) {
-    if (const auto problem = health::diagnose_claim_backup(saved))
-      add_warning(*context, text, saved.claim + ": " + problem->message,
-                  "\n  -> " + problem->fix());
+    const auto problem = health::diagnose_claim_backup(saved);
+    if (!problem) continue;
+    output.text += std::format("warning: {}: {}\n", saved.claim, problem->message);
+    std::ranges::copy(problem->remedies, std::back_inserter(output.remedies));
   }
   using protocol::BackupScope;
   const BackupScope usual = made->target.starts_with(node::restic_scheme)
                                 ? BackupScope::local_and_replicated
                                 : BackupScope::replicated;
-  text += co_await warn_of_scope(context, &cluster, board->status.backup_scope.value_or(usual));
-  co_return Output{std::move(text), json::write_fields(*made)};
+  co_await warn_of_scope(context, &cluster, board->status.backup_scope.value_or(usual), &output);
+  co_return output;
 }
 
 }  // namespace
@@ -267,15 +250,16 @@ Task<void> record_backup(Context* context, std::vector<Board> boards, protocol::
 Result<> check_backup_name(const Context& context, const std::string& file,
                            const std::optional<std::string>& passphrase_file) {
   if (passphrase_file && passphrase_file->empty())
-    return refuse("--passphrase-file: expected a file");
+    return refuse({.field = "passphrase-file"}, "expected a file");
   if (file == "-" || file.starts_with("/dev/") || file.contains("://") ||
       file.starts_with(node::restic_scheme) || context.world.storage.list(file))
     return refuse(
-        "{}: expected the name of a local file; [backup] target is for restic, SMB, NFS and S3",
+        "{}: expected the name of a local file; restic, SMB, NFS and S3 are for scheduled backups",
         file);
   TRY(context.world.storage.list(management::folder_of(file)));
   if (passphrase_file && context.world.storage.exists(file) &&
-      boards::real_path(file) == boards::real_path(*passphrase_file))
+      context.world.storage.real_path(file).value_or(file) ==
+          context.world.storage.real_path(*passphrase_file).value_or(""))
     return refuse("{} has the passphrase, which the backup would overwrite; expected another FILE",
                   file);
   return {};
@@ -293,18 +277,17 @@ Task<Result<>> back_up_volume(Context* context, const Cluster* cluster, std::str
 
 Command backup(Context* context, protocol::MakeBackup request) {
   if (request.now && (request.passphrase_file || request.no_volumes))
-    co_return refuse(
-        {request.no_volumes ? "no-volumes" : "passphrase-file",
-         "A backup to the target uses the saved settings. Leave this out."},
-        "--now uses the settings of [backup]; expected no --passphrase-file or --no-volumes");
+    co_return refuse({.field = request.no_volumes ? "no-volumes" : "passphrase-file"},
+                     "a backup to the target uses the saved settings; leave this option out");
   if (request.now) co_return co_await run_scheduled_backup(context);
   std::string file = request.file;
   CO_TRY(check_backup_name(*context, file, request.passphrase_file));
   const std::string passphrase =
-      CO_TRY(explain({"passphrase-file", "Enter a passphrase."},
-                     read_passphrase(context->world, request.passphrase_file.value_or(""))));
+      CO_TRY(read_passphrase(context->world, request.passphrase_file.value_or("")));
   if (context->world.storage.exists(file))
-    CO_TRY(co_await context->confirm_text("This overwrites " + file + "."));
+    CO_TRY(co_await context->confirm(
+        {"This overwrites " + file + ".",
+         {{.kind = LossKind::files, .subject = file, .text = "what that file has now"}}}));
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   context->console.expect_steps(3);
   context->begin_step("Reading the cluster's state");
@@ -314,6 +297,8 @@ Command backup(Context* context, protocol::MakeBackup request) {
   context->begin_step("Writing the backup");
   FileSink sink(context->world.storage, file + ".partial");
   const auto summary = CO_TRY(co_await write_backup(context, &cluster, std::move(contents), &sink));
+  if ((co_await async::current_scope()).cancelled())
+    co_return fail(ErrorCode::cancelled, "interrupted");
   // The old file may have the last copy of what is missing.
   if (!summary.missing.empty() && context->world.storage.exists(file)) file += ".incomplete";
   context->begin_step("Checking the backup");
@@ -323,30 +308,30 @@ Command backup(Context* context, protocol::MakeBackup request) {
   CO_TRY(reader.read_cluster(context->world));
   CO_TRY(reader.check_volumes());
   CO_TRY(sink.commit(file));
-  // A file on a board counts only once it is downloaded.
+  // A file on a board counts, and has a name, only once it is downloaded.
   if (!context->checkpoint.is_on_board()) {
     co_await record_backup(
         context, cluster.boards,
         {.target = file, .missing = summary.brief_missing(), .claims = summary.claims_in(file)},
         false);
   }
-  std::string text = std::format(
-      "{}: {}, {}. It has the data of {} replicated volume(s), and of no other volumes.\n",
-      context->words(file, "The backup is ready"), human_size(summary.size_bytes),
-      passphrase.empty() ? "not encrypted: it has all keys and Secrets" : "encrypted",
-      summary.saved.size());
-  if (!request.no_volumes)
-    text += co_await warn_of_scope(context, &cluster, protocol::BackupScope::replicated);
-  for (const std::string& each : summary.missing)
-    text += context->words("error: it lacks ", "It lacks ") + each + "\n";
-  co_return Output{
-      std::move(text),
+  const std::string name = context->checkpoint.is_on_board() ? "The backup is ready" : file;
+  Output output{
+      std::format(
+          "{}: {}, {}. It has the data of {} replicated volume(s), and of no other volumes.\n",
+          name, human_size(summary.size_bytes),
+          passphrase.empty() ? "not encrypted: it has all keys and Secrets" : "encrypted",
+          summary.saved.size()),
       json::Object{{"file", file},
                    {"bytes", summary.size_bytes},
                    {"encrypted", !passphrase.empty()},
-                   {"volumes", json::Array(summary.saved.begin(), summary.saved.end())},
-                   {"missing", json::Array(summary.missing.begin(), summary.missing.end())}},
+                   {"volumes", json::write_fields(summary.saved)},
+                   {"missing", json::write_fields(summary.missing)}},
       summary.missing.empty() ? 0 : 1};
+  if (!request.no_volumes)
+    co_await warn_of_scope(context, &cluster, protocol::BackupScope::replicated, &output);
+  for (const std::string& each : summary.missing) output.text += "error: it lacks " + each + "\n";
+  co_return output;
 }
 
 }  // namespace tripod::operations

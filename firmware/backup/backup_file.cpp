@@ -194,10 +194,12 @@ class BackupReader::Members final : archive::TarReader::Visitor {
     ended_ = bytes.empty();
     const bool first = !std::exchange(begun_, true);
     if (first && bytes.starts_with("SQLite format"))
-      return fail(ErrorCode::unsupported, "this is a snapshot; see `tripod snapshot restore`");
+      return operations::explain(
+          {.remedies = {remedy::external("tripod snapshot restore", "choose a backup of tripod")}},
+          {ErrorCode::unsupported, "this is a snapshot of the database, and no backup"});
     if (first && pki::is_encrypted_file(bytes)) {
       if (passphrase_.empty())
-        return fail(ErrorCode::denied, "the backup is encrypted; expected --passphrase-file");
+        return fail(ErrorCode::denied, "the backup is encrypted; expected its passphrase");
       decryptor_.emplace(passphrase_);
     }
     if (decryptor_) bytes = TRY(decryptor_->add(bytes, ended_));
@@ -235,19 +237,12 @@ BackupReader::~BackupReader() = default;
 
 std::unexpected<Error> BackupReader::explain(const Error& error) {
   members_.reset();
-  Explanation shown{"FILE|TARGET", "This is no backup of tripod, or it is damaged."};
-  if (error == ErrorCode::unsupported)
-    shown.reason = "This is a backup of a newer release, or only a snapshot of the database.";
-  if (error == ErrorCode::io) shown.reason = "The backup cannot be read from the disk.";
-  if (error == ErrorCode::denied)
-    shown = {"passphrase-file", passphrase_.empty()
-                                    ? "This backup is encrypted. Enter its passphrase."
-                                    : "This backup has another passphrase."};
+  const std::string name = path_.substr(path_.rfind('/') + 1);
   const bool is_damaged =
       error != ErrorCode::unsupported && error != ErrorCode::denied && error != ErrorCode::io;
-  return fail_with(
-      std::move(shown),
-      wrap(is_damaged ? path_ + ": damaged, or no backup of tripod" : path_, error).error());
+  return operations::explain(
+      {.field = error == ErrorCode::denied ? "passphrase-file" : "FILE|TARGET"},
+      wrap(is_damaged ? name + ": damaged, or no backup of tripod" : name, error).error());
 }
 
 Result<Backup> BackupReader::read_cluster(os::World world) {
@@ -338,9 +333,7 @@ Result<SavedVolume> find_saved(const std::vector<SavedVolume>& volumes, std::str
     return refuse("the backup has no volume of {}; it has {}", wanted,
                   claims.empty() ? "none" : join(claims, ", "));
   if (names.size() > 1)
-    return refuse({"from", std::format("The backup has several volumes of {}. Choose one of {}.",
-                                       wanted, join(names, ", "))},
-                  "the backup has several volumes of {}; --from names one of {}", wanted,
+    return refuse({.field = "from"}, "the backup has several volumes of {}; name one of {}", wanted,
                   join(names, ", "));
   const SavedVolume& found = *std::ranges::find(volumes, names[0], &SavedVolume::name);
   if (found.error.empty()) return found;
@@ -349,9 +342,8 @@ Result<SavedVolume> find_saved(const std::vector<SavedVolume>& volumes, std::str
 
 Result<std::string> read_passphrase(os::World world, const std::string& path) {
   if (path.empty()) return "";
-  auto passphrase = os::read_text_file(world.storage, path, 4096).and_then(node::parse_passphrase);
-  if (!passphrase) return wrap("passphrase-file", passphrase.error());
-  return passphrase;
+  return explain({.field = "passphrase-file"},
+                 os::read_text_file(world.storage, path, 4096).and_then(node::parse_passphrase));
 }
 
 }  // namespace tripod::operations

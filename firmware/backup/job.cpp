@@ -259,9 +259,7 @@ Command run_as_holder(BackupJob* job) {
   co_return Output{"saved to " + config.backup.target + "\n"};
 }
 
-}  // namespace
-
-Command backup_job(Context* context, protocol::RunBackupJob request) {
+Command run_backup_job(Context* context, protocol::RunBackupJob request) {
   const os::World& world = context->world;
   const std::string& file = request.settings_file;
   BackupJob job{context,
@@ -294,7 +292,8 @@ Command backup_job(Context* context, protocol::RunBackupJob request) {
     if (board.name == config.name && board.is_card() &&
         CO_TRY(node::parse_backup_target(config.backup.target)).kind ==
             node::BackupTarget::Kind::folder)
-      co_return refuse("a folder on a card is lost with it; expected a server in [backup] target");
+      co_return refuse(
+          "a folder on a card is lost with it; expected a server as the backup target");
   }
   BackupLease lease(CO_TRY(context->server()), config.name);
   const Result<> acquired = co_await lease.acquire();
@@ -306,6 +305,12 @@ Command backup_job(Context* context, protocol::RunBackupJob request) {
   auto output = co_await run_as_holder(&job);
   co_await lease.release();
   co_return output;
+}
+
+}  // namespace
+
+Command backup_job(Context* context, protocol::RunBackupJob request) {
+  co_return (co_await run_backup_job(context, std::move(request))).transform_error(in_one_line);
 }
 
 }  // namespace tripod::operations

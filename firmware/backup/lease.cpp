@@ -5,19 +5,16 @@
 namespace tripod::operations {
 namespace {
 
-constexpr const char* leases_path = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
+constexpr const char* backup_lease_namespace = "kube-system";
 constexpr const char* backup_lease_name = "tripod-backup";
 constexpr std::chrono::seconds backup_lease_duration{300};
 constexpr std::chrono::seconds backup_lease_renewal_interval{60};
 
-std::string backup_lease_path() {
-  return std::format("{}/{}", leases_path, backup_lease_name);
-}
-
 }  // namespace
 
 Task<Result<json::Value>> BackupLease::read() {
-  json::Value lease = CO_TRY(co_await ask(session_, "GET", backup_lease_path(), {}));
+  json::Value lease = CO_TRY(co_await find_object(session_.client(), resources::leases,
+                                                  backup_lease_namespace, backup_lease_name));
   const WallTime now = session_.caller.world.clock.wall_now();
   const std::string present = text_at(lease, "spec", "holderIdentity");
   const auto renewed = parse_rfc3339(json::get_string(lease, "spec", "renewTime"));
@@ -28,22 +25,23 @@ Task<Result<json::Value>> BackupLease::read() {
 }
 
 Task<Result<>> BackupLease::write(std::string holder) {
-  const std::string path = backup_lease_path();
-  const auto found = co_await read();
-  if (!found && found.error() != ErrorCode::not_found) co_return std::unexpected(found.error());
-  json::Value lease =
-      found.value_or(json::Object{{"metadata", json::Object{{"name", backup_lease_name}}}});
+  json::Value lease = CO_TRY(co_await read());
+  const bool is_new = lease.is_null();
+  if (is_new) lease = json::Object{{"metadata", json::Object{{"name", backup_lease_name}}}};
   const WallTime now = session_.caller.world.clock.wall_now();
   json::set(lease, {"spec"},
             json::Object{{"holderIdentity", holder},
                          {"leaseDurationSeconds", backup_lease_duration.count()},
                          {"renewTime", to_rfc3339_micro(now)}});
   // The resourceVersion lets only one of two writers succeed.
-  const auto written =
-      co_await ask(session_, found ? "PUT" : "POST", found ? path : leases_path, std::move(lease));
-  if (!written && written.error() == ErrorCode::conflict)
+  kube::Client client = session_.client();
+  auto writing = is_new ? client.create(resources::leases, backup_lease_namespace, lease)
+                        : client.update(resources::leases, lease);
+  const auto written = co_await std::move(writing);
+  if (!written && (written.error().is_conflict() || written.error().already_exists()))
     co_return fail(ErrorCode::conflict, "another board is making a backup");
-  co_return written.transform([](const json::Value&) {});
+  CO_TRY(written);
+  co_return Result<>{};
 }
 
 Task<Result<>> BackupLease::acquire() {

@@ -19,7 +19,7 @@ class BackupLease {
   Task<void> release();
 
  private:
-  /// Fails with `conflict` while another board holds it.
+  /// Null if there is none. Fails with `conflict` while another board holds it.
   Task<Result<json::Value>> read();
   Task<Result<>> write(std::string holder);
 

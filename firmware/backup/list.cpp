@@ -112,7 +112,7 @@ Task<Result<Backup>> read_head_of_file(Context* context, BackupStore* store, std
                      .read_cluster(context->world);
     if (state || is_whole || state.error() == ErrorCode::denied) co_return state;
   }
-  co_return refuse("This backup is too large to be listed, or it is damaged.");
+  co_return refuse("this backup is too large to be listed, or it is damaged");
 }
 
 /// A file's index is at its end, so the claims come from its state and its note.
@@ -136,7 +136,6 @@ Task<Result<>> read_file_contents(Context* context, BackupStore* store, std::str
 /// A backup that cannot be opened stays in the list.
 Task<void> read_contents(Context* context, const OpenTarget* open, std::string passphrase,
                          std::vector<ListedBackup>* backups) {
-  ExplanationScope explanations;
   std::size_t opened = 0;
   for (std::size_t i = 0; i < backups->size(); ++i) {
     ListedBackup& each = (*backups)[i];
@@ -147,7 +146,7 @@ Task<void> read_contents(Context* context, const OpenTarget* open, std::string p
                        ? read_repository_contents(context, &*open->restic, open->snapshots, &each)
                        : read_file_contents(context, open->store.get(), passphrase, &each);
     if (const Result<> read = co_await std::move(reading); !read)
-      each.contents_error = printable(explanations.find(read.error()).reason);
+      each.contents_error = printable(as_sentence(read.error().message));
     context->console.advance_step(i + 1, backups->size(), ProgressUnit::items);
   }
 }
@@ -198,9 +197,8 @@ Command backup_list(Context* context, protocol::ListBackups request) {
     auto found = co_await observe_cluster(context);
     if (!found)
       co_return refuse(
-          {.reason = "The boards do not answer."},
-          "{}\nWithout the cluster, expected the TARGET with its secrets: --passphrase-file and a "
-          "credentials file for restic, or --s3-endpoint and --s3-credentials-file for s3://",
+          "{}\nWithout the cluster, expected the target with its secrets: the passphrase and the "
+          "credentials for restic, or the endpoint and the credentials for S3",
           found.error().message);
     cluster = std::move(*found);
   }
@@ -215,18 +213,17 @@ Command backup_list(Context* context, protocol::ListBackups request) {
   std::vector<ListedBackup> backups;
   backups.reserve(open.backups.size());
   for (const StoredBackup& backup : open.backups) backups.push_back(list_entry(open, backup));
-  const bool with_contents = request.contents || context->console.is_page();
+  // A board lists them for the choice of a namespace or a claim to restore.
+  const bool with_contents = request.contents || context->checkpoint.is_on_board();
   const auto passphrase = passphrase_for(*context, request.target, open.access);
   if (with_contents && passphrase) co_await read_contents(context, &open, *passphrase, &backups);
   if (open.store) co_await open.store->close();
   if (with_contents) CO_TRY(passphrase);
   json::Array items;
   for (const ListedBackup& each : backups) items.push_back(backup_as_json(each));
-  co_return Output{context->words(backups.empty() ? place + " has no backups\n"
-                                                  : tabulate_backups(backups, with_contents),
-                                  std::format("The target has {} backup{}.", backups.size(),
-                                              backups.size() == 1 ? "" : "s")),
-                   json::Object{{"target", place}, {"backups", std::move(items)}}};
+  co_return Output{
+      backups.empty() ? place + " has no backups\n" : tabulate_backups(backups, with_contents),
+      json::Object{{"target", place}, {"backups", std::move(items)}}};
 }
 
 }  // namespace tripod::operations

@@ -62,14 +62,12 @@ Task<void> ask_about_absent_workers(VolumeRestore* restore, const Inventory* inv
       lines += std::format("\n  {} on {}", claim.claim, claim.node);
   }
   if (lines.empty() || restore->skips_data) co_return;
-  const std::string question =
-      "These claims are on workers that do not answer, where their folders may have survived with "
-      "newer data:" +
-      lines +
-      "\nThis moves them to other boards, with the backup's files. To wait for the workers "
-      "instead, answer no.";
-  restore->leaves_absent_workers_out =
-      (co_await restore->context->confirm_text(question)).has_value();
+  const Plan plan{
+      .action = "This moves these claims to other boards, with the backup's files:" + lines,
+      .notes = {
+          "They are on workers that do not answer, where their folders may have survived with "
+          "newer data. To wait for the workers instead, answer no."}};
+  restore->leaves_absent_workers_out = (co_await restore->context->confirm(plan)).has_value();
 }
 
 /// Reports the claim, unless its folder is to be restored. Then it returns the saved files.
@@ -86,7 +84,7 @@ std::optional<Claim> triage_claim(VolumeRestore& restore, const InventoryEntry& 
         claim.claim, RestoreOutcome::undecided,
         std::format("{} cannot be asked, so its folder may have survived with newer data; {}",
                     claim.node,
-                    saved ? "start that board if you can, and then run the following"
+                    saved ? "start that board if you can, and then restore the claim"
                           : saved.error().message));
     if (saved && !saved->is_excluded && !restore.skips_data) restore.output.exit_code = 1;
   } else if (restore.skips_data) {
@@ -156,37 +154,43 @@ Task<void> restore_claim_group(VolumeRestore* restore, const Cluster* cluster, C
 
 }  // namespace
 
-Task<Result<>> set_foreign_folders_aside(Context* context, const RepositoryBackup* backup,
-                                         std::vector<Board> boards) {
-  std::vector<std::pair<Board, Claim>> foreign;
-  std::string question = "These blank boards still have folders of claims:";
+AsidePlan plan_setting_aside(const RepositoryBackup& backup, const std::vector<Board>& boards) {
+  AsidePlan aside{
+      {.action = "These blank boards still have folders of claims:",
+       .notes = {"They are renamed, not deleted, and the claims get the backup's files. "
+                 "To use these folders instead, answer no."}}};
   for (const Board& board : boards) {
-    const protocol::FolderReport report =
-        co_await list_folders(context, board, backup->index.claims);
+    const protocol::FolderReport& report = board.folders;
     std::uint64_t needed_bytes = 0;
-    for (const Claim& saved : backup->index.claims) {
+    for (const Claim& saved : backup.index.claims) {
       const protocol::ClaimFolder* folder = health::find_folder(report, saved.path);
       if (folder == nullptr || saved.is_excluded || !saved.error.empty()) continue;
-      const Lineage lineage = health::lineage_of(folder->origin, saved, backup->name);
+      const Lineage lineage = health::lineage_of(folder->origin, saved, backup.name);
       // Such a folder may be better than what would take its place.
       const protocol::ClaimDirectory* directory = health::find_directory(report, saved.path);
       const std::uint64_t with_it = needed_bytes + static_cast<std::uint64_t>(saved.used_bytes);
-      if (lineage == Lineage::same || !backup->caveat(saved).empty() ||
+      if (lineage == Lineage::same || !backup.caveat(saved).empty() ||
           with_it + directory->total_bytes / 20 > directory->free_bytes)
         continue;
       needed_bytes = with_it;
-      foreign.emplace_back(board, saved);
-      question += std::format("\n  {}: the folder of {} {}", board.name, saved.claim,
-                              health::describe_lineage(lineage, folder->origin));
+      aside.folders.emplace_back(board, saved);
+      aside.plan.action += std::format("\n  {}: the folder of {} {}", board.name, saved.claim,
+                                       health::describe_lineage(lineage, folder->origin));
     }
   }
-  if (foreign.empty()) co_return Result<>{};
-  question +=
-      "\nThey are renamed, not deleted, and the claims get the backup's files. To use these "
-      "folders instead, answer no, and " +
-      context->words("add --keep-folders.", "choose to keep the boards' folders.");
-  CO_TRY(co_await context->confirm_text(question));
-  for (const auto& [board, claim] : foreign)
+  return aside;
+}
+
+Task<Result<>> set_foreign_folders_aside(Context* context, const RepositoryBackup* backup,
+                                         std::vector<Board> boards) {
+  for (Board& board : boards)
+    board.folders = co_await list_folders(context, board, backup->index.claims);
+  const AsidePlan aside = plan_setting_aside(*backup, boards);
+  if (aside.folders.empty()) co_return Result<>{};
+  // A script lacks the answer, which is what the error says.
+  const std::string override_flag = context->console.is_interactive() ? "keep-folders" : "";
+  CO_TRY(explain({.override_flag = override_flag}, co_await context->confirm(aside.plan)));
+  for (const auto& [board, claim] : aside.folders)
     CO_TRY(co_await set_folder_aside(context, board, claim));
   co_return Result<>{};
 }
@@ -207,15 +211,12 @@ Task<Result<>> set_folders_aside_before_joining(Context* context, Cluster cluste
         "This machine has a folder of {} that was restored from {} for another cluster. It is "
         "renamed, not deleted. To let the claim use it instead, answer no.",
         entry.claim.claim, entry.folder->origin.backup);
-    if (!co_await context->confirm_text(question)) continue;
+    if (!co_await context->confirm({question})) continue;
     CO_TRY(co_await set_folder_aside(context, board, entry.claim));
-    if (context->console.is_page()) {
-      context->warn(std::format("Afterwards, restore {} under Backups.", entry.claim.claim));
-    } else {
-      context->progress(
-          std::format("afterwards, run: tripod volume restore {} --if-lost --backup {}",
-                      entry.claim.claim, entry.last_good_backup()));
-    }
+    context->warn(
+        entry.claim.claim + " has no files until it is restored",
+        {.remedies = {remedy::restore_lost_claim(entry.claim.claim, entry.last_good_backup())
+                          .after("afterwards")}});
   }
   co_return Result<>{};
 }
@@ -224,13 +225,8 @@ Task<Result<>> restore_folders(VolumeRestore* restore) {
   Context* context = restore->context;
   Cluster cluster = *restore->cluster;
   // The boards list their volumes only a moment after their start.
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  Result<Inventory> taken = co_await take_inventory(context, &cluster);
-  while (!taken && context->world.clock.now() < deadline) {
-    CO_TRY(co_await context->pause());
-    taken = co_await take_inventory(context, &cluster);
-  }
-  const Inventory inventory = CO_TRY(std::move(taken));
+  const Inventory inventory = CO_TRY(
+      co_await retry(context, context->timeout, [&] { return take_inventory(context, &cluster); }));
   co_await ask_about_absent_workers(restore, &inventory);
   std::map<std::pair<std::string, std::string>, ClaimGroup> by_place;
   for (const InventoryEntry& entry : inventory.entries) {

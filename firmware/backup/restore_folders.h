@@ -5,6 +5,12 @@
 
 namespace tripod::operations {
 
+struct AsidePlan {
+  Plan plan = {};
+  std::vector<std::pair<Board, Claim>> folders = {};
+};
+/// The folders of `boards` that the backup was not read from, and has good files for. Pure.
+AsidePlan plan_setting_aside(const RepositoryBackup& backup, const std::vector<Board>& boards);
 /// For boards that were blank, before their pods start. A folder that the backup was not read from,
 /// such as that of a rehearsal, is renamed after a question.
 Task<Result<>> set_foreign_folders_aside(Context* context, const RepositoryBackup* backup,

@@ -16,20 +16,17 @@ namespace {
 /// Waits until the boards know which copies have survived.
 Task<Result<VolumeListing>> await_volume_states(Context* context, const Cluster* cluster,
                                                 bool expects_volumes) {
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  for (bool first = true;; first = false) {
+  for (Wait wait(*context);;) {
     auto listing = co_await list_volumes(context, cluster);
     const auto is_unsettled = [](const Volume& volume) {
       return volume.state == "Recovering" || volume.state == "Unavailable";
     };
-    if (context->world.clock.now() > deadline ||
-        (listing && !(expects_volumes && listing->volumes.empty()) &&
-         std::ranges::none_of(listing->volumes, is_unsettled))) {
+    if (wait.is_over() || (listing && !(expects_volumes && listing->volumes.empty()) &&
+                           std::ranges::none_of(listing->volumes, is_unsettled))) {
       co_return listing;
     }
-    if (first)
-      context->progress("waiting until the boards have compared their copies of the volumes");
-    CO_TRY(co_await context->pause());
+    wait.report("waiting until the boards have compared their copies of the volumes");
+    CO_TRY(co_await wait.next());
   }
 }
 
@@ -42,10 +39,8 @@ Task<Result<>> import_lost_volume(VolumeRestore* restore, const VolumeListing* l
     files = CO_TRY(repository->backup.find(volume->name));
     if (files.is_excluded &&
         co_await find_promotable_board(restore->context, restore->cluster, *volume))
-      co_return refuse(
-          "it is not backed up, but has a stale copy; {}",
-          restore->context->words(std::format("use `tripod volume promote {}`", volume->claim),
-                                  "the overview offers to go on with it"));
+      co_return refuse({.remedies = {remedy::promote_volume(volume->claim)}},
+                       "it is not backed up, but has a stale copy");
     board =
         CO_TRY(co_await import_claim_files(restore->context, listing, *volume, repository, files));
   } else {
@@ -79,6 +74,8 @@ Task<Result<>> restore_replicated_volumes(VolumeRestore* restore) {
       const Result<> done = co_await import_lost_volume(restore, &listing, &volume);
       if (done) continue;
       restore->report(volume.claim, RestoreOutcome::failed, done.error().message);
+      std::ranges::copy(details_of(done.error()).remedies,
+                        std::back_inserter(restore->output.remedies));
     }
     restore->advise({volume.claim, volume.name, Claim::Kind::replicated}, true);
   }
@@ -128,7 +125,7 @@ Task<Result<>> restore_from_repository(VolumeRestore* restore) {
   std::ignore = co_await lease.acquire();
   const Result<> done = co_await with_keepalive(
       restore->context, [&] { return lease.renew_when_due(); }, restore_all_claims(restore));
-  co_await lease.release();
+  co_await uncancelled(lease.release());
   co_return done;
 }
 
@@ -160,33 +157,33 @@ void VolumeRestore::report_restored(const std::string& claim, const Claim& files
 }
 
 void VolumeRestore::advise(const Claim& claim, bool if_lost) {
-  std::string arguments = source->arguments;
   const RepositorySource* repository = source->repository.get();
   if (repository == nullptr && claim.kind == Claim::Kind::local) return;
+  std::string other;
   if (repository != nullptr && !repository->backup.find(claim.volume)) {
-    const std::string other = repository->backup.best_backup_of(claim);
+    other = repository->backup.best_backup_of(claim);
     if (other.empty()) return;
-    arguments = std::format("{} --backup {}", repository->access.target, other);
   }
-  const std::string command = std::format("tripod volume restore {} {}{}", claim.claim, arguments,
-                                          if_lost ? " --if-lost" : "");
-  output.text += std::format("  -> {}\n",
-                             context->words(command, "You can restore this claim under Backups."));
-  json::set(json::ensure_array(output.json, {"volumes"}).back(), {"fix"}, json::Value(command));
+  output.remedies.push_back(source->restore_remedy(claim.claim, if_lost, other));
+  json::set(json::ensure_array(output.json, {"volumes"}).back(), {"fix"},
+            json::Value(output.remedies.back().command->text()));
 }
 
 Command restore_volumes(VolumeRestore restore) {
   const Result<> done = co_await (restore.source->repository ? restore_from_repository(&restore)
                                                              : restore_all_claims(&restore));
   if (!done) co_return wrap("the cluster is restored, but not its volumes", done.error());
+  // The claims that an interruption has cut off are no result.
+  if ((co_await async::current_scope()).cancelled())
+    co_return fail(ErrorCode::cancelled, "interrupted");
   const auto is_kept = [](const json::Value& each) { return text_at(each, "outcome") == "kept"; };
-  if (std::ranges::any_of(json::items_of(restore.output.json, "volumes"), is_kept))
-    restore.output.text += restore.context->words(
-        std::format(
-            "To give a claim the data of the backup instead: tripod volume restore NAMESPACE/CLAIM "
-            "{}\n",
-            restore.source->arguments),
-        "To give a claim the data of the backup instead, restore it under Backups.\n");
+  if (std::ranges::any_of(json::items_of(restore.output.json, "volumes"), is_kept)) {
+    Remedy replace = restore.source->restore_remedy("NAMESPACE/CLAIM", false);
+    replace.advice = "restore a claim";
+    replace.needs_input = true;
+    restore.output.remedies.push_back(
+        std::move(replace).after("to give a claim the data of the backup instead"));
+  }
   co_return std::move(restore.output);
 }
 

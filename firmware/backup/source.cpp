@@ -13,9 +13,10 @@ constexpr std::int64_t download_progress_bytes = 64 << 20;
 
 std::unexpected<Error> explain_unopened(const std::string& target, const Error& error) {
   if (!target.contains("nfs://") || error != ErrorCode::denied) return wrap(target, error);
-  return refuse({.reason = "The NFS server does not share this folder with the boards."},
-                "{}: {}. Mounting needs root; or mount it yourself, and name the folder", target,
-                error.message);
+  return refuse(
+      "{}: {}. The server must share it, and mounting needs root; or mount it yourself, and name "
+      "the folder",
+      target, error.message);
 }
 
 class DownloadProgress final : public Sink {
@@ -64,20 +65,17 @@ Result<std::string> choose_for_claim(const Context& context, const OpenTarget& o
   if (!best) {
     const auto other = best_snapshot(open.snapshots, open.backups, claim);
     if (!other || open.access.own_prefix.empty()) return "";
-    return refuse(
-        {"backup",
-         "Only backups of another cluster, or from before a restore, have this claim. Choose one "
-         "of them."},
-        "only backups of another cluster, or from before a restore, have {}; choose by --backup, "
-        "for example {}",
-        claim.claim, other->backup);
+    return refuse({.field = "backup"},
+                  "only backups of another cluster, or from before a restore, have {}; choose one, "
+                  "for example {}",
+                  claim.claim, other->backup);
   }
   if (best->backup != own.front().name)
     context.warn(
         std::format("the backups after {} have no good snapshot of {}", best->backup, claim.claim));
   if (const auto last = largest_of_other_volumes(open.snapshots, own, best->path, best->volume);
       last && last->volume != claim.volume)
-    context.progress("for the files of a deleted claim of that name, add --backup " + last->backup);
+    context.progress("the files of a deleted claim of that name are in the backup " + last->backup);
   return best->backup;
 }
 
@@ -97,29 +95,24 @@ Task<Result<BackupSource>> fetch_backup(Context* context, OpenTarget* open,
   const auto chosen = choose_backup(open->backups, name, open->access.own_prefix);
   if (!chosen) co_return wrap(target, chosen.error());
   if (!open->skipped.empty() && !backup)
-    co_return refuse(
-        {"backup",
-         std::format("The newest backup may be unreadable. The newest readable one is {}.",
-                     chosen->name)},
-        "{}: the newest backup may be unreadable; to take the newest readable one, add --backup {}",
-        target, chosen->name);
+    co_return refuse({.field = "backup"},
+                     "{}: the newest backup may be unreadable; the newest readable one is {}",
+                     target, chosen->name);
   // A restored cluster soon adds backups of its own.
-  if (!backup && !context->console.is_page())
+  if (!backup)
     context->progress("to run this command again with the same backup, add --backup " +
                       chosen->name);
   if (open->restic) co_return co_await fetch_from_repository(context, open, chosen->name);
   if (!chosen->is_complete)
-    context->warn2(std::format("{0} is incomplete; see {0}{1}", chosen->name, missing_note_suffix),
-                   "This backup lacks the data of some claims.");
+    context->warn(std::format("{0} is incomplete; see {0}{1}", chosen->name, missing_note_suffix));
   if (target.starts_with('/'))
     co_return BackupSource{chosen->name, target + "/" + chosen->name, nullptr};
   const std::string given = world.board.environment("TMPDIR");
   const std::string folder = given.empty() ? "/var/tmp" : given;
   if (std::cmp_less(CO_TRY(world.storage.free_bytes(folder)), chosen->size_bytes))
     co_return refuse(
-        {.reason = std::format("This board has no room for the backup, which takes {}.",
-                               human_size(chosen->size_bytes))},
-        "{} has no room for {}; TMPDIR names another folder", folder,
+        {.remedies = {remedy::external("TMPDIR names another folder", "free space on this board")}},
+        "the temporary folder has no room for the backup, which takes {}",
         human_size(chosen->size_bytes));
   BackupSource source{chosen->name,
                       std::format("{}/tripod-{:016x}.download", folder, world.entropy.next()),
@@ -167,8 +160,7 @@ Task<Result<OpenTarget>> open_target(Context* context, std::string argument, con
 Result<std::string> passphrase_for(const Context& context, const protocol::TargetOptions& options,
                                    const TargetAccess& access) {
   if (options.passphrase_file || !access.settings)
-    return explain({"passphrase-file", "Enter the passphrase of the backup."},
-                   read_passphrase(context.world, options.passphrase_file.value_or("")));
+    return read_passphrase(context.world, options.passphrase_file.value_or(""));
   const std::string file = TRY(access.settings->config()).backup.passphrase_file;
   return node::parse_passphrase(access.settings->text_of(file)).value_or("");
 }
@@ -181,13 +173,22 @@ Result<RepositoryAccess> RepositorySource::access_for(const Board& board) const 
   if (!access.is_folder() || !board.is_card()) return access;
   if (configured && !configured->is_folder()) return *configured;
   return refuse(
-      "cards cannot read a folder of this machine; serve it by SMB, NFS or `rclone serve restic`, "
-      "and name that address");
+      "cards cannot read a folder of this machine; serve it by SMB, NFS or rclone's server for "
+      "restic, and name that address");
 }
 
-std::string describe_backup_time(const Context& context, const std::string& time) {
-  return context.words(time,
-                       std::format("{:.10} {:.5} UTC", time, time.substr(time.find('T') + 1)));
+Remedy BackupSource::restore_remedy(const std::string& claim, bool if_lost,
+                                    const std::string& other) const {
+  protocol::RestoreVolume request{.claim = claim, .source = "FILE", .if_lost = if_lost};
+  if (target.empty()) return remedy::with_placeholder(request, "restore " + claim);
+  request.source = target;
+  // Without the name, a restored cluster would take a backup of its own.
+  request.backup = other.empty() ? label : other;
+  return remedy::ready_to_run(request, "restore " + claim);
+}
+
+std::string describe_backup_time(const Context&, const std::string& time) {
+  return time;
 }
 
 std::vector<StoredBackup> find_backups(const std::vector<StoredFile>& files) {
@@ -213,21 +214,21 @@ Task<Result<BackupSource>> open_source(Context* context, std::string argument,
                          argument.starts_with(node::restic_scheme);
   if (!is_target && !context->world.storage.list(argument)) {
     if (backup)
-      co_return refuse({"backup", "A file holds only one backup. Leave this empty."},
-                       "--backup: only for a target, and {} is no folder", argument);
+      co_return refuse({.field = "backup"},
+                       "only for a target, because a file holds only one backup");
     CO_TRY(check_target_options(*options, argument));
     BackupSource file{argument, argument, nullptr};
     file.passphrase = CO_TRY(passphrase_for(*context, *options, {}));
     co_return file;
   }
-  ExplanationScope explanations;
+
   auto opened = co_await open_target(context, argument, cluster, options);
-  if (!opened && !argument.empty() && explanations.find(opened.error()).field.empty())
+  if (!opened && !argument.empty() && details_of(opened.error()).field.empty())
     co_return explain({.field = "FILE|TARGET"}, opened.error());
   OpenTarget open = CO_TRY(std::move(opened));
   auto source = co_await fetch_backup(context, &open, backup, claim);
   if (open.store) co_await open.store->close();
-  // Without the name, a restored cluster would take a backup of its own.
+  if (source) source->target = open.access.target;
   if (source) source->arguments = std::format("{} --backup {}", open.access.target, source->label);
   if (source) source->passphrase = CO_TRY(passphrase_for(*context, *options, open.access));
   if (source) source->backups = std::move(open.backups);

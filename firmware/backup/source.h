@@ -27,6 +27,11 @@ struct BackupSource {
   std::unique_ptr<RepositorySource> repository = {};  // has the claims then, and the file has none
   std::vector<StoredBackup> backups = {};             // all of its target, the newest first
   std::string passphrase = {};                        // as passphrase_for() gives it
+  std::string target = {};                            // empty for a file
+
+  /// The command that gives a claim the data of this backup, or of the `other` in its target.
+  Remedy restore_remedy(const std::string& claim, bool if_lost,
+                        const std::string& other = "") const;
 };
 
 /// It has either a store or a repository.
@@ -60,7 +65,7 @@ Task<Result<std::vector<StoredBackup>>> list_backups(Context* context, std::stri
                                                      const Cluster* cluster,
                                                      const protocol::TargetOptions* options);
 
-/// `time` is in RFC 3339. The page gets "2026-12-31 07:00 UTC".
+// TRANSITIONAL
 std::string describe_backup_time(const Context& context, const std::string& time);
 
 /// The backups among `files`, the newest first. Pure.

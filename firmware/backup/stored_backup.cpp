@@ -5,6 +5,7 @@
 
 #include "firmware/admin/context.h"
 #include "firmware/health/thresholds.h"
+#include "firmware/protocol/requests/backups.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {
@@ -45,11 +46,11 @@ Result<StoredBackup> choose_backup(const std::vector<StoredBackup>& backups, std
   if (!name.empty()) {
     const auto named = std::ranges::find(backups, name, &StoredBackup::name);
     if (named != backups.end()) return *named;
-    return refuse({"backup", "The target does not have this backup. Choose another."},
-                  "it has no backup {}; see `tripod backup list`", name);
+    return refuse({.field = "backup",
+                   .remedies = {remedy::ready_to_run(protocol::ListBackups{}, "list the backups")}},
+                  "it has no backup {}", name);
   }
-  if (backups.empty())
-    return refuse({.reason = "There are no backups at this address yet."}, "it has no backups");
+  if (backups.empty()) return refuse("it has no backups");
   const bool has_own = std::ranges::contains(backups, own_prefix, &StoredBackup::prefix);
   // Of each cluster: the newest, and the newest complete one.
   std::vector<StoredBackup> candidates;
@@ -71,9 +72,8 @@ Result<StoredBackup> choose_backup(const std::vector<StoredBackup>& backups, std
   const char* why = is_foreign  ? "its backups are of another cluster, or from before a restore"
                     : is_shared ? "it has the backups of several clusters"
                                 : "its newest backup is incomplete";
-  return refuse({"backup", std::format("Choose a backup of this target, because {}: {}.", why,
-                                       join(names, ", "))},
-                "{}; choose by --backup, for example from: {}", why, join(names, ", "));
+  return refuse({.field = "backup"}, "{}; choose one, for example from: {}", why,
+                join(names, ", "));
 }
 
 }  // namespace tripod::operations

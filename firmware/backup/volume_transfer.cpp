@@ -104,9 +104,12 @@ Task<Result<>> upload_pieces(Context* context, Transfer* upload, BackupReader* r
   }
 }
 
-Task<Result<>> commit_import(Transfer* upload) {
+Task<Result<>> commit_import(Context* context, Transfer* upload) {
+  context->begin_work(upload->path, {std::format("{} may have committed the import of {} already",
+                                                 upload->board.name, upload->claim)});
   const auto committed =
       co_await upload->api->send_with_retries({"POST", upload->path, {}, disk_work_timeout});
+  if (!(co_await async::current_scope()).cancelled()) context->end_work(upload->path);
   if (!committed && committed.error() == ErrorCode::closed)
     co_return wrap("the import may or may not have been committed", committed.error());
   CO_TRY(committed);
@@ -119,33 +122,34 @@ Task<Result<>> import_on(Context* context, Board board, Volume volume, ImportSou
   context->progress(std::format("{}: restoring {} onto {}", volume.claim,
                                 human_size(source.size_bytes), board.name));
   const Bytes request = json::serialize(json::Object{{"sizeBytes", source.size_bytes}});
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  for (bool first = true;; first = false) {
+  for (Wait wait(*context);;) {
     auto upload = co_await start_transfer(context, board, volume, "import", request);
     if (upload) {
       upload->size_bytes = source.size_bytes;
       Result<> done = co_await source.fill(&*upload);
-      if (done) done = co_await commit_import(&*upload);
+      if (done) done = co_await commit_import(context, &*upload);
       if (!done) co_await upload->discard();
       co_await upload->api->close();
       co_return done;
     }
-    if (!may_start_later(upload.error()) || context->world.clock.now() > deadline)
-      co_return std::unexpected(upload.error());
-    if (first) context->progress(upload.error().message + "; retrying");
-    CO_TRY(co_await context->pause());
+    if (!may_start_later(upload.error())) co_return std::unexpected(upload.error());
+    wait.report(upload.error().message + "; retrying");
+    CO_TRY(co_await wait.or_fail(std::unexpected(upload.error())));
   }
+}
+
+Task<void> delete_transfer(const Transfer* transfer) {
+  std::ignore = co_await transfer->api->send({"DELETE", transfer->path, {}, cleanup_timeout});
 }
 
 /// Only a preference: without an answer, the pod waits for a copy on its board.
 Task<std::set<std::string>> find_user_nodes(Context* context, std::vector<Board> boards,
                                             Volume volume) {
-  const std::string path =
-      std::format("/api/v1/namespaces/{}/pods", http::percent_encode(volume.name_space()));
   for (const Board& board : boards) {
     const Result<Session> session = api_of(*context, board);
     if (!session) continue;
-    if (const auto pods = co_await ask(*session, "GET", path, {}))
+    if (const auto pods =
+            co_await list_objects(session->client(), resources::pods, volume.name_space()))
       co_return nodes_of_users(*pods, volume);
   }
   co_return std::set<std::string>();
@@ -159,13 +163,12 @@ Task<Result<>> Transfer::touch(bool is_import) const {
 }
 
 Task<void> Transfer::discard() const {
-  std::ignore = co_await api->send({"DELETE", path, {}, cleanup_timeout});
+  return uncancelled(delete_transfer(this));
 }
 
 Task<Result<std::optional<Transfer>>> start_snapshot(Context* context, const Cluster* cluster,
                                                      Volume volume) {
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  for (bool first = true;; first = false) {
+  for (Wait wait(*context);;) {
     if (const auto listing = co_await list_volumes(context, cluster)) {
       const auto now = find_volume(listing->volumes, volume.name);
       if (!now && !listing->supported.empty()) co_return std::nullopt;
@@ -175,11 +178,10 @@ Task<Result<std::optional<Transfer>>> start_snapshot(Context* context, const Clu
     auto started =
         co_await start_transfer(context, cluster->find(volume.primary()), volume, "snapshot", {});
     if (started) co_return std::move(*started);
-    if (!may_start_later(started.error()) || !cluster->has_quorum() ||
-        context->world.clock.now() > deadline)
+    if (!may_start_later(started.error()) || !cluster->has_quorum())
       co_return std::unexpected(started.error());
-    if (first) context->progress(started.error().message + "; retrying");
-    CO_TRY(co_await context->pause());
+    wait.report(started.error().message + "; retrying");
+    CO_TRY(co_await wait.or_fail(std::unexpected(started.error())));
   }
 }
 

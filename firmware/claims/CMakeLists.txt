@@ -13,5 +13,6 @@ tripod_library(claims COLD
     volumes/losses.cpp
     volumes/volume.cpp
     volumes/volume_api.cpp
+    volumes/volume_plans.cpp
   DEPS
     tripod_admin tripod_apps tripod_yaml)

@@ -273,6 +273,7 @@ Agent::Answer Agent::route(http::Exchange* exchange) {
       {"POST /v1/lock", &Agent::post_lock},
       {"POST /v1/job", &Agent::post_job},
       {"GET /v1/job", &Agent::get_job},
+      {"DELETE /v1/job", &Agent::delete_job},
       {"GET /v1/history", &Agent::get_history},
       {"POST /v1/selftest", &Agent::post_selftest},
       {"POST /v1/console", &Agent::post_console},
@@ -516,6 +517,14 @@ Agent::Answer Agent::get_job(Request* request) {
     co_return fail(ErrorCode::not_found, "the job is gone; the board may have restarted");
   job.poll();
   co_return json::write_fields(job.report());
+}
+
+Agent::Answer Agent::delete_job(Request* request) {
+  const std::string& id = request->query["id"];
+  if (!id.empty() && id == backups_.job().report().id)
+    co_return fail(ErrorCode::invalid, "only the job of a claim can be stopped");
+  if (id == claim_job_.report().id) claim_job_.kill(request->user + " has stopped it");
+  co_return co_await get_job(request);
 }
 
 Agent::Answer Agent::get_history(Request* request) {

@@ -87,6 +87,7 @@ class Agent final : public http::Handler {
   Answer post_backup(Request* request);
   Answer post_job(Request* request);
   Answer get_job(Request* request);
+  Answer delete_job(Request* request);
   Answer get_history(Request* request);
   Answer post_claim(Request* request);
   Answer post_console(Request* request);

@@ -46,7 +46,7 @@ def problems(lab):
 
 def test_settings_that_cannot_work_are_refused(t):
     lab = serve(t)
-    lab.refused("has a backup.target", "backup", "--now")
+    lab.refused("has a backup target", "backup", "--now")
     lab.refused("passphrase-file", "config", "set", f"backup.target={lab.target}")
     for target, reason in (("rest:http://me:secret@nas.test/", "without a password"), ("sftp:nas.test:/srv", "restic:rest:https://"),
                            ("s3://bucket/lab", "restic:s3:https://"), ("//nas.test/lab", "restic:/FOLDER"),
@@ -212,7 +212,7 @@ def test_a_new_board_does_not_serve_the_files_of_a_rehearsal(t):
     lab.wait_discovered(1)
     done = lab.tripod("board", "replace", "board-3", "--yes")
     assert not lab.wiki.exists() and [each.read_text() for each in lab.wiki.parent.glob("aside-*/page")] == ["rehearsed"]
-    lab.tripod(*done.err.partition("run: tripod ")[2].splitlines()[0].split(), "--yes")
+    lab.tripod(*done.err.partition("afterwards: tripod ")[2].splitlines()[0].split(), "--yes")
     assert describe(lab.wiki) == saved
 
 

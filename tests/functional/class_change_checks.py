@@ -93,7 +93,7 @@ def test_old_data_that_may_be_the_only_ones_are_not_deleted_unasked(t):
     lab.kubectl("patch", "pv", "pvc-old", "-p", json.dumps({
         "metadata": {"annotations": {"tripod.dev/replaced-by": "pvc-gone"}}, "spec": {"claimRef": {"name": "again", "uid": "replaced"}}}))
     assert "may be the only data" in (listed := lab.tripod("volume", "list").out) and "remove-old" not in listed, listed
-    lab.refused("leave out --yes", *remove, "--yes")
+    lab.refused("answer the question yourself", *remove, "--yes")
     assert "may be the only data" in lab.refused("nothing was changed", *remove).err
     present.rmdir()
     lab.refused("may still be needed", *remove, stdin="yes\n")

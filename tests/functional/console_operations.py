@@ -164,7 +164,7 @@ def test_a_scheduled_backup_is_restored_with_its_files(t):
     target = f"restic:rest:http://{lab.subnet}.1:{rest_mock.PORT}/lab"
     files = {"passphrase-file": b"a long passphrase", "rest-credentials-file": rest_mock.LOGIN.encode()}
     console.run("config set", f"backup.target={target}", *(f"backup.{name}=@{name}" for name in files), files=files)
-    assert console.run("backup", flags={"now": "true"})["message"] == "The backup is saved."
+    assert console.run("backup", flags={"now": "true"})["message"].startswith("The backup is in ")
     lab.cut_power(1, 2, 3)
     console, _ = set_up(lab, 1, 2, 3)
     assert not page.exists()

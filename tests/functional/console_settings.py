@@ -126,7 +126,7 @@ def test_a_target_that_fails_is_not_saved(t: Any) -> None:
     bucket, repository = s3_mock.serve(t, server, s3_mock.Store("flips")), dict(store.files)
     files = REST_FILES | {"backup.s3-credentials-file": s3_mock.CREDENTIALS}
     for target, other_files, field, words in [
-            (f"restic:rest:http://{server}:8000/lab", {"backup.passphrase-file": "other"}, "passphrase-file", "another passphrase"),
+            (f"restic:rest:http://{server}:8000/lab", {"backup.passphrase-file": "other"}, "passphrase-file", "not that of this repository"),
             (f"restic:rest:http://{server}:8000/new", {"backup.rest-credentials-file": "lab:no"}, "rest-credentials-file", "refuses this login"),
             ("restic:rest:http://nas.test/lab", {}, "target", "nas.test"), (f"nfs://{server}/lab", {}, "target", "refuses the connection"),
             ("s3://bucket/lab", {"backup.s3-credentials-file": s3_mock.CREDENTIALS.replace("= key", "= no")}, "s3-credentials-file", "this key"),

@@ -64,7 +64,7 @@ def test_files_arrive_unchanged_and_the_claim_can_go_back(t):
                                                              "template": {"spec": {"nodeName": board.name}}}})
     files = lab.shell("app-0", f"cd /files; {FILL}; {LISTING}")
     old = lab.request("PATCH", path, {"metadata": {"labels": {"app": "files"}, "annotations": {"note": "mine"}}})
-    assert "expected --size from 32Mi" in (done := lab.tripod("volume", "replicate", "default/files", check=False)).err, done
+    assert "choose a size from 32Mi" in (done := lab.tripod("volume", "replicate", "default/files", check=False)).err, done
 
     done = lab.tripod("volume", "replicate", "default/files", "--size=32Mi", "--timeout=100s", stdin="yes\n")
     assert f"is replicated on {board.name} and" in done.out and "tripod volume remove-old default/files" in done.out, done

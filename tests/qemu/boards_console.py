@@ -209,7 +209,7 @@ def test_a_volume_in_use_is_restored_from_a_file(t):
     owner.press("Close", "Restore", "From a file…")
     owner.fill("Backup file", str(lab.backup))
     owner.fill("Its passphrase", "a long passphrase" + browser.ENTER)
-    assert "Its pods are stopped meanwhile" in owner.agree()
+    assert "while the data of" in owner.agree()
     owner.finish()
     check_data(lab)
 

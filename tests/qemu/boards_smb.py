@@ -56,7 +56,7 @@ def test_each_mistake_has_its_own_message(t):
         (f"{OLD_NAS}/backups", samba.PASSWORD, "enable SMB 3"), (f"{NAS}/archive/lab", samba.PASSWORD, "has no backups"),
         ("nas.test/backups/B%C3%BCro,%20alt", samba.PASSWORD, "has no backups"), (f"{NAS}:445/sealed", samba.PASSWORD, "has no backups"),
         (f"{NAS}/public/lab", None, "has no backups"), (f"{NAS}/backups/lab", None, "came as a guest"),
-        (f"{NAS}/backups/lab", "mistyped", "check the username and password"), (f"{NAS}/backups", f"{samba.PASSWORD} ", "blanks or quotes"),
+        (f"{NAS}/backups/lab", "mistyped", "check the user name, the password"), (f"{NAS}/backups", f"{samba.PASSWORD} ", "blanks or quotes"),
         (f"{NAS}/others", samba.PASSWORD, "its access to others"), (f"{NAS}/volume1/backups", samba.PASSWORD, 'no share "volume1"'),
         (f"{NAS}/backups/lab/none", samba.PASSWORD, "no folder /lab/none"), (f"{NAS}:446/backups", samba.PASSWORD, "not answer on port 446")]
     answers = [(lab.list_on_card(f"smb://{place}", password), expected) for place, password, expected in cases]

@@ -59,7 +59,7 @@ def test_a_file_system_that_e2fsck_gives_up_on_is_repaired(t):
     lab.wait_event("data", "has stopped after an error")
     assert lab.wait_problem("it cannot be mounted")["fix"] == "tripod volume repair default/data FILE"
     done = lab.tripod("volume", "repair", "default/data", file, "--yes")
-    assert "lost+found" in done.out and "goes on if this command is interrupted" in done.err and "not encrypted" in done.err, done
+    assert "lost+found" in done.out and f"tripod volume restore default/data {file}" in done.out and "not encrypted" in done.err, done
     lab.until("the report is logged", lambda: "the file system is repaired" in primary.console_text(), 20)
     assert read(lab, "/data/lost+found-1/*") == "MARKER"
     assert lab.request("GET", f"{PODS}/app-0")["metadata"]["uid"] != uid

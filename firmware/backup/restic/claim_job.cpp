@@ -20,6 +20,13 @@ namespace {
 
 static_assert(std::string_view(claims_mount_folder) == protocol::claim_snapshots_folder);
 
+/// It is in the staging folder from just before the swap, which puts the old files there.
+constexpr const char* swap_marker = "/.swapping";
+
+std::string staging_folder_of(const Claim& claim) {
+  return claim.path + ".restoring";
+}
+
 std::string last_component(const std::string& path) {
   return path.substr(path.rfind('/') + 1);
 }
@@ -109,8 +116,13 @@ Task<Result<>> replace_local_folder(const ClaimJob* job, const Restic* restic,
                                                          request.saved.volume,
                                                          request.cluster_id,
                                                          request.saved.folder});
-  CO_TRY(check_folder_unused(claim));
-  co_return boards::swap_in_folder(folder, claim.path);
+  CO_TRY(boards::swap_in_folder(folder, claim.path, [&]() -> Result<> {
+    TRY(boards::PodGround().make_folder(staging + swap_marker, 0700, {}));
+    return check_folder_unused(claim);
+  }));
+  // The marker has to outlast the old files.
+  std::ignore = boards::PodGround().remove_tree(folder);
+  co_return Result<>{};
 }
 
 Task<Result<ClaimResult>> restore_local_folder(const ClaimJob* job, const Restic* restic) {
@@ -119,12 +131,21 @@ Task<Result<ClaimResult>> restore_local_folder(const ClaimJob* job, const Restic
   if (!job->request.replaces && !ground.kind_of(path).empty())
     co_return ClaimResult{.is_kept = true};
   if (!job->request.saved.error.empty()) co_return refuse("{}", job->request.saved.error);
-  const std::string staging = path + ".restoring";
+  const std::string staging = staging_folder_of(job->request.claim);
   CO_TRY(ground.make_folder(management::folder_of(path), 0700, {}));
   CO_TRY(ground.remove_tree(staging));
   const Result<> replaced = co_await replace_local_folder(job, restic, staging);
   std::ignore = ground.remove_tree(staging);
   co_return replaced.transform([] { return ClaimResult(); });
+}
+
+Result<ClaimResult> discard_staging_folder(const Claim& claim) {
+  const std::string staging = staging_folder_of(claim);
+  if (!boards::PodGround().kind_of(staging + swap_marker).empty())
+    return refuse("the files of {} may have been replaced before the restore was stopped",
+                  claim.claim);
+  TRY(boards::PodGround().remove_tree(staging));
+  return ClaimResult();
 }
 
 Result<> check_on_disk(const ClaimJob& job) {
@@ -147,6 +168,8 @@ Task<Result<ClaimResult>> perform_claim_job(Context* context, const node::Config
     co_return boards::replication::flush_file_system(job.layout()).transform([] {
       return ClaimResult();
     });
+  if (request.action == ClaimRequest::Action::discard)
+    co_return job.is_local() ? discard_staging_folder(request.claim) : ClaimResult();
   const bool saves = request.action == ClaimRequest::Action::save;
   if (job.is_local() && boards::is_root_in_memory()) {
     CO_TRY(boards::PodGround().persist_host_path(request.claim.path, config->data_dir + "/host",
@@ -169,6 +192,14 @@ boards::replication::Layout ClaimJob::layout() const {
           request.claim.volume};
 }
 
+Error in_one_line(const Error& error) {
+  const ErrorDetails details = details_of(error);
+  std::string text = error.message;
+  if (details.field.ends_with("-file")) text += "; see backup." + details.field;
+  for (const Remedy& each : details.remedies) text += "; " + each.text();
+  return {error.code, std::move(text)};
+}
+
 std::string volume_mount_point() {
   return std::format("{}/.volume", claims_mount_folder);
 }
@@ -176,15 +207,20 @@ std::string volume_mount_point() {
 Command claim_job(Context* context, const node::Config* config) {
   const Result<ClaimResult> result = co_await perform_claim_job(context, config);
   const ClaimResult answer =
-      result ? *result : ClaimResult{.error = printable(result.error().message.substr(0, 1000))};
+      result ? *result
+             : ClaimResult{.error = printable(in_one_line(result.error()).message.substr(0, 1000))};
   co_return Output{json::serialize(json::write_fields(answer)) + "\n"};
 }
 
 Task<Result<ClaimResult>> run_claim_job(Context* context, Board board, ClaimRequest request) {
   json::Value body = json::write_fields(request);
   json::set(body, {"kind"}, "claim");
-  const management::JobReport report =
-      CO_TRY(co_await run_board_job(context, board, std::move(body)));
+  const std::string work =
+      std::format("the {} of {}", names_of(request.action)[std::to_underlying(request.action)],
+                  request.claim.claim);
+  const management::JobReport report = CO_TRY(co_await run_board_job(
+      context, board,
+      {std::move(body), work, true, request.action != ClaimRequest::Action::discard}));
   const auto answer = json::parse(report.last_line);
   if (report.exit_code != 0 || !answer) co_return refuse("{}: {}", board.label(), report.last_line);
   ClaimResult result;

@@ -10,8 +10,9 @@
 namespace tripod::operations {
 
 struct ClaimRequest {
-  /// `flush` precedes the snapshot of a replicated volume.
-  enum class Action : std::uint8_t { unknown, flush, save, restore };
+  /// `flush` precedes the snapshot of a replicated volume. `discard` removes what a stopped restore
+  /// has downloaded.
+  enum class Action : std::uint8_t { unknown, flush, save, restore, discard };
 
   Action action = Action::unknown;
   Claim claim = {};
@@ -36,8 +37,8 @@ struct ClaimRequest {
     visit("replaces", self.replaces);
   }
 };
-constexpr std::array<std::string_view, 4> names_of(ClaimRequest::Action) {
-  return {"unknown", "flush", "save", "restore"};
+constexpr std::array<std::string_view, 5> names_of(ClaimRequest::Action) {
+  return {"unknown", "flush", "save", "restore", "discard"};
 }
 
 struct ClaimResult {
@@ -66,6 +67,9 @@ struct ClaimJob {
   bool is_local() const { return request.claim.kind == Claim::Kind::local; }
   boards::replication::Layout layout() const;
 };
+
+/// For a job on a board, of which only the last line is shown: with the remedies in the message.
+Error in_one_line(const Error& error);
 
 /// Where the job mounts a replicated volume. No namespace has such a name.
 std::string volume_mount_point();

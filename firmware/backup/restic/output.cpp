@@ -78,23 +78,20 @@ Result<> ResticErrors::result(int exit_code) const {
   const std::string said = messages_.empty() ? last_retry_ : complaints();
   if (is_damaged_) return fail(ErrorCode::corrupt, "restic: " + said);
   if (said.contains("unexpected HTTP response (401)"))
-    return fail_with({"rest-credentials-file", "The server refuses this user name or password."},
-                     {ErrorCode::denied,
-                      "the server answers 401 Unauthorized; expected its USER:PASSWORD in the "
-                      "rest-credentials-file"});
+    return explain(
+        {.field = "rest-credentials-file"},
+        {ErrorCode::denied, "the server refuses this user name or password (401 Unauthorized)"});
   switch (exit_code) {
     case no_repository:
-      return fail_with({.reason = "There are no backups at this address yet."},
-                       {ErrorCode::not_found, "there is no repository of restic"});
+      return fail(ErrorCode::not_found, "there is no repository of restic at this address");
     case repository_locked: return fail(ErrorCode::conflict, said);
     case wrong_passphrase:
-      return fail_with(
-          {"passphrase-file",
-           "The backups at this address have another passphrase. Enter that one, or choose another "
-           "folder."},
-          {ErrorCode::denied,
-           "the passphrase is not that of this repository, which keeps its old one until "
-           "`restic key passwd` changes it"});
+      return explain({.field = "passphrase-file",
+                      .remedies = {remedy::external("restic key passwd", "use restic")
+                                       .after("to change the repository's passphrase")}},
+                     {ErrorCode::denied,
+                      "the passphrase is not that of this repository, which keeps its old one; "
+                      "give that one, or choose another folder"});
     case killed:
       return fail(ErrorCode::io,
                   "restic was killed, probably for lack of memory; see backup.restic-memory-mib");

@@ -30,11 +30,14 @@ Result<> check_restic_version(std::string_view printed) {
   if (printed.starts_with("restic ") && numbers.size() > 2 &&
       (numbers[0] != "0" || to_number<int>(numbers[1]) >= restic_minor_version_min))
     return {};
-  return fail(ErrorCode::unsupported,
-              std::format("this machine needs restic 0.{} or later in its PATH, and has {:.13}. On "
-                          "Debian 13, run `apt install restic`; for older systems, download it "
-                          "from https://github.com/restic/restic/releases into /usr/local/bin",
-                          restic_minor_version_min, printed.empty() ? "none" : printed));
+  Remedy install = remedy::external(
+      "on Debian 13, run `apt install restic`; for older systems, download it from "
+      "https://github.com/restic/restic/releases into /usr/local/bin",
+      "install restic on all boards");
+  return explain({.remedies = {std::move(install)}},
+                 {ErrorCode::unsupported,
+                  std::format("this machine needs restic 0.{} or later in its PATH, and has {:.13}",
+                              restic_minor_version_min, printed.empty() ? "none" : printed)});
 }
 
 /// The entries by which tripod's client decides about `url` as Go does by this NO_PROXY. For Go,
@@ -178,9 +181,13 @@ Result<> Restic::use_access(const RepositoryAccess& access) {
                            : place.needs_mount() ? share_mount_point
                                                  : place.path);
   // restic would make it, also where a disk is not mounted.
-  if (place.kind == folder)
-    TRY(explain({.reason = "There is no such folder. Check its name, or create it first."},
-                context_->world.storage.list(place.path)));
+  if (place.kind == folder) {
+    const auto listed = context_->world.storage.list(place.path);
+    if (!listed && listed.error() == ErrorCode::not_found)
+      return fail(ErrorCode::not_found,
+                  "there is no such folder; check its name, or create it first");
+    TRY(listed);
+  }
   if (place.kind == s3) {
     const node::S3Key key = TRY(node::parse_s3_key(access.credentials));
     set("AWS_ACCESS_KEY_ID", key.id);
@@ -213,10 +220,7 @@ Task<Result<Restic>> Restic::open(Context* context, RepositoryAccess access) {
   Restic restic(*context);
   CO_TRY(restic.use_access(access));
   const Bytes version = (co_await restic.read({"version"})).value_or("");
-  CO_TRY(explain({.reason = std::format("This board lacks the program restic, in version 0.{} or "
-                                        "later. Install it on all boards.",
-                                        restic_minor_version_min)},
-                 check_restic_version(version)));
+  CO_TRY(check_restic_version(version));
   const node::BackupTarget place = CO_TRY(node::parse_backup_target(access.target));
   if (place.needs_mount()) CO_TRY(co_await mount_share(context->world, place, access.credentials));
   co_return restic;

@@ -3,7 +3,7 @@
 #include "firmware/admin/boards/lock.h"
 #include "firmware/backup/restic/restore_files.h"
 #include "firmware/claims/volumes/claim_pause.h"
-#include "platform/base/human_size.h"
+#include "firmware/claims/volumes/volume_plans.h"
 
 namespace tripod::operations {
 namespace {
@@ -15,7 +15,7 @@ struct ClaimRestore {
   InventoryEntry entry;
   const RepositorySource* source;
   Claim saved;
-  bool if_lost;
+  const protocol::RestoreVolume* request;
   ClaimPause pause;
 };
 
@@ -25,14 +25,11 @@ Result<InventoryEntry> find_restorable_claim(const Inventory& inventory, std::st
     if (entry.claim.kind != Claim::Kind::other) return entry;
     return refuse("{} is neither of the class local-path nor replicated", entry.claim.claim);
   }
-  return refuse(
-      {"NAMESPACE/CLAIM",
-       std::format(
-           "The cluster has no claim {}. To bring a deleted claim back, restore its namespace.",
-           wanted)},
-      "there is no bound claim {}; expected NAMESPACE/CLAIM. `tripod restore --namespace NAME` "
-      "brings deleted claims back",
-      wanted);
+  const protocol::Restore whole{.name_space = std::string(wanted.substr(0, wanted.find('/')))};
+  return refuse({.field = "NAMESPACE/CLAIM",
+                 .remedies = {remedy::ready_to_run(whole, "restore its namespace")
+                                  .after("if it was deleted")}},
+                "there is no bound claim {}; expected NAMESPACE/CLAIM", wanted);
 }
 
 /// Only the inventory knows a last good backup from before the cluster's own restore.
@@ -49,38 +46,32 @@ std::optional<std::string> backup_for(const Context& context,
   return last_good;
 }
 
-constexpr const char* deletion_remark =
-    "\nThe files that it has now are deleted, also those that are newer.";
-
-/// `remarks`: further lines for the question.
-Task<Result<>> confirm_claim_restore(const ClaimRestore* restore, Board board,
-                                     std::string remarks) {
+/// `facts` has the claim's present data already. `board` is going to read the backup.
+Task<Result<Plan>> make_restore_plan(const ClaimRestore* restore, Board board,
+                                     ClaimRestoreFacts facts) {
   const RepositoryBackup& backup = restore->source->backup;
   const Claim& saved = restore->saved;
   const RepositoryAccess access = CO_TRY(restore->source->access_for(board));
   if (access.target != restore->source->access.target)
     restore->context->progress("the board will read " + access.target);
-  if (const std::string caveat = backup.caveat(saved); !caveat.empty())
-    remarks += "\nwarning: " + caveat;
-  remarks += CO_TRY(co_await restore->pause.describe());
+  facts.claim = restore->entry.claim.claim;
+  facts.pods = CO_TRY(co_await restore->pause.list_pods());
+  facts.holds_are_known = check_holds_are_known(*restore->cluster);
+  facts.saved_claim = saved.claim;
+  facts.time = parse_backup_name(backup.name).value().time;
+  facts.saved_bytes = saved.used_bytes;
+  facts.caveat = backup.caveat(saved);
   const RepositorySnapshot* files =
       find_snapshot(backup.snapshots, backup.name, saved.snapshot_path());
-  CO_TRY(co_await restore->context->confirm_text(std::format(
-      "This replaces all files of {} by those that {} had at {}: {}.{}", restore->entry.claim.claim,
-      saved.claim,
-      describe_backup_time(*restore->context, parse_backup_name(backup.name).value().time),
-      files == nullptr                           ? "none, because it is not backed up"
-      : files->quality == SnapshotQuality::empty ? "no data, because it was empty"
-                                                 : human_size(saved.used_bytes),
-      remarks)));
-  co_return co_await renew_lock(restore->context);
+  if (files == nullptr) facts.contents = "none, because it is not backed up";
+  if (files != nullptr && files->quality == SnapshotQuality::empty)
+    facts.contents = "no data, because it was empty";
+  co_return plan_claim_restore(facts, *restore->request);
 }
 
 Output report_restored(const ClaimRestore& restore, const std::string& board) {
   const Claim& claim = restore.entry.claim;
-  return {restore.context->words(
-              std::format("{} is restored on {}\n", claim.claim, board),
-              std::format("The files of {} are restored, on {}.", claim.claim, board)),
+  return {std::format("{} is restored on {}\n", claim.claim, board),
           json::Object{{"claim", claim.claim},
                        {"name", claim.volume},
                        {"board", board},
@@ -91,14 +82,11 @@ Command restore_replicated_claim(const ClaimRestore* restore) {
   const Claim& claim = restore->entry.claim;
   const VolumeListing listing = CO_TRY(co_await list_volumes(restore->context, restore->cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, claim.volume));
-  if (restore->if_lost) CO_TRY(check_lost(volume));
-  if (!restore->pause.is_wanted()) CO_TRY(check_unmounted(volume));
-  if (restore->saved.used_bytes > volume.size_bytes)
-    co_return refuse(
-        "the saved files take {} bytes, and {} has only {}; raise the claim's storage request",
-        restore->saved.used_bytes, claim.claim, volume.size_bytes);
-  CO_TRY(co_await confirm_claim_restore(restore, *restore->cluster->ready_board(),
-                                        restore->if_lost ? "" : deletion_remark));
+  const Plan plan = CO_TRY(
+      co_await make_restore_plan(restore, *restore->cluster->ready_board(), {.volume = volume}));
+  if (restore->request->dry_run) co_return dry_run_output(plan);
+  CO_TRY(co_await restore->context->confirm(plan));
+  CO_TRY(co_await renew_lock(restore->context));
   co_return report_restored(
       *restore, CO_TRY(co_await restore->pause.during(import_claim_files(
                     restore->context, &listing, volume, restore->source, restore->saved))));
@@ -110,14 +98,11 @@ Task<Result<Board>> board_for_claim(const ClaimRestore* restore) {
   const Result<Board> own = restore->cluster->find(claim.node);
   if (restore->entry.presence != Presence::missing) {
     if (own && !own->is_removed) co_return own;
-    if (!restore->if_lost)
+    if (!restore->request->if_lost)
       co_return refuse(
-          {.reason = std::format("This claim is on {}, which is away and may have newer data. Go "
-                                 "on only if that board is gone for good.",
-                                 claim.node),
-           .override_flag = "if-lost"},
-          "{} is on {}: {}. Its folder may have survived with newer data. If that board is gone "
-          "for good, add --if-lost",
+          {.override_flag = "if-lost"},
+          "{} is on {}: {}. Its folder may have survived with newer data. Go on only if that board "
+          "is gone for good",
           claim.claim, claim.node, own ? "it has left the cluster" : own.error().message);
   }
   // A pod may mount several claims of its namespace.
@@ -139,18 +124,23 @@ Command restore_into_folder(const ClaimRestore* restore) {
   const Claim& claim = entry.claim;
   const Board board = CO_TRY(co_await board_for_claim(restore));
   const bool moves = board.name != claim.node;
-  std::string remarks;
-  if (entry.folder && !entry.folder->is_empty) remarks = deletion_remark;
-  if (moves) remarks = std::format("\nThe claim moves from {} to {}.", claim.node, board.name);
-  if (moves && (entry.presence == Presence::unknown || !restore->cluster->find(claim.node)))
-    remarks += std::format(
-        " Its folder on {} may have survived with newer data, and is not deleted.", claim.node);
-  CO_TRY(co_await confirm_claim_restore(restore, board, remarks));
+  ClaimRestoreFacts facts{.board = claim.node,
+                          .new_board = board.name,
+                          .has_files = entry.folder && !entry.folder->is_empty,
+                          .is_out_of_reach = entry.presence == Presence::unknown ||
+                                             !restore->cluster->find(claim.node)};
+  // Release 0.3.0 does not list its folders.
+  if (entry.presence == Presence::unknown) facts.has_files = true;
+  if (facts.has_files && !moves) facts.bytes = co_await measure_folder(context, board, claim.path);
+  const Plan plan = CO_TRY(co_await make_restore_plan(restore, board, std::move(facts)));
+  if (restore->request->dry_run) co_return dry_run_output(plan);
+  CO_TRY(co_await context->confirm(plan));
+  CO_TRY(co_await renew_lock(context));
   if (moves && health::find_folder(board.folders, claim.path) != nullptr)
     CO_TRY(co_await set_folder_aside(context, board, claim));
   const bool is_restored = CO_TRY(co_await restore->pause.during(restore_claim_folder(
       context, board, claim, restore->source, restore->saved,
-      restore->if_lost || moves ? ExistingFolder::keep : ExistingFolder::replace)));
+      restore->request->if_lost || moves ? ExistingFolder::keep : ExistingFolder::replace)));
   if (!is_restored && moves)
     co_return refuse("{} has a folder {} of unknown origin", board.name, claim.path);
   if (!is_restored) co_return report_not_lost(claim.claim, claim.volume, board.name);
@@ -190,8 +180,8 @@ Command restore_one_claim(Context* context, Cluster cluster,
       entry,
       source.repository.get(),
       CO_TRY(explain({.field = "backup"}, backup.find(has_volume ? wanted.volume : wanted.claim))),
-      request->if_lost,
-      ClaimPause(context, &cluster, entry.claim.claim, request->stop_pods)};
+      request,
+      ClaimPause(context, cluster, entry.claim.claim, request->stop_pods)};
   if (restore.saved.is_excluded && !request->if_lost)
     co_return refuse("the backup has no files of {}, because of its annotation {}",
                      restore.saved.claim, backup_annotation);

@@ -6,7 +6,7 @@
 #include "firmware/admin/wait.h"
 #include "firmware/backup/restic/claim_job.h"
 #include "firmware/backup/volume_transfer.h"
-#include "firmware/kube/object.h"
+#include "firmware/kube/volumes/claim_hold.h"
 #include "platform/base/human_size.h"
 
 namespace tripod::operations {
@@ -36,38 +36,48 @@ Task<Result<>> fill_from_repository(Context* context, Transfer* upload,
   co_return Result<>{};
 }
 
+Task<void> discard_download(Context* context, Board board, Claim claim) {
+  const auto discarded =
+      co_await run_claim_job(context, board, {ClaimRequest::Action::discard, claim});
+  // Another job is in the way only if the restore had not begun.
+  if (!discarded && discarded.error() != ErrorCode::conflict)
+    context->warn(discarded.error().message);
+}
+
 /// Succeeds once it is gone. Its claim protects it by a finalizer.
-Task<Result<json::Value>> force_volume_away(Session session, std::string path) {
-  std::ignore = co_await ask(session, "DELETE", path, {});
-  auto left = co_await ask(session, "GET", path, {});
-  if (!left && left.error() == ErrorCode::not_found) co_return json::Value();
-  if (!left) co_return left;
-  json::erase(*left, {"metadata", "finalizers"});
-  CO_TRY(co_await ask(session, "PUT", path, *left));
-  co_return refuse("{} is still there", path);
+Task<Result<>> force_volume_away(kube::Client client, std::string name) {
+  std::ignore = co_await client.remove(resources::volumes, "", name);
+  json::Value left = CO_TRY(co_await find_object(client, resources::volumes, "", name));
+  if (left.is_null()) co_return Result<>{};
+  json::erase(left, {"metadata", "finalizers"});
+  std::ignore = co_await client.update(resources::volumes, std::move(left));
+  co_return refuse("the PersistentVolume {} is still there", name);
+}
+
+Task<Result<>> recreate_volume(Context* context, Session session, json::Value volume) {
+  kube::Client client = session.client(Retry::until_timeout);
+  const std::string name(kube::name_of(volume));
+  CO_TRY(
+      co_await retry(context, context->timeout, [&] { return force_volume_away(client, name); }));
+  CO_TRY(co_await client.create(resources::volumes, "", std::move(volume)));
+  co_return Result<>{};
 }
 
 /// They would wait there for ever.
-Task<Result<>> delete_pods_elsewhere(Session session, json::Value persistent, std::string node) {
+Task<Result<>> delete_pods_elsewhere(kube::Client client, json::Value persistent,
+                                     std::string node) {
   const std::string name_space = text_at(persistent, "spec", "claimRef", "namespace");
   if (name_space.empty()) co_return Result<>{};
-  const std::string path = std::format("/api/v1/namespaces/{}/pods", name_space);
-  const json::Value pods = CO_TRY(co_await ask(session, "GET", path, {}));
-  for (const json::Value& pod : json::items_of(pods, "items")) {
+  const json::Array pods = CO_TRY(co_await list_objects(client, resources::pods, name_space));
+  for (const json::Value& pod : pods) {
     const std::string_view own_node = json::get_string(pod, "spec", "nodeName");
-    const auto is_claim = [&](const json::Value& volume) {
-      return json::get_string(volume, "persistentVolumeClaim", "claimName") ==
-             json::get_string(persistent, "spec", "claimRef", "name");
-    };
-    if (own_node.empty() || own_node == node || kube::is_pod_finished(pod) ||
+    if (own_node.empty() || own_node == node ||
         json::items_of(pod, "metadata", "ownerReferences").empty() ||
-        std::ranges::none_of(json::items_of(pod, "spec", "volumes"), is_claim))
+        !kube::is_user_of_claim(pod, json::get_string(persistent, "spec", "claimRef", "name")))
       continue;
-    const auto deleted =
-        co_await ask(session, "DELETE", std::format("{}/{}", path, kube::name_of(pod)),
-                     json::Object{{"gracePeriodSeconds", 0}});
-    if (!deleted && deleted.error() != ErrorCode::not_found)
-      co_return std::unexpected(deleted.error());
+    const auto deleted = co_await client.remove(
+        resources::pods, name_space, std::string(kube::name_of(pod)), {.grace_period_seconds = 0});
+    if (!deleted && !deleted.error().is_not_found()) CO_TRY(deleted);
   }
   co_return Result<>{};
 }
@@ -91,16 +101,19 @@ Task<Result<bool>> restore_claim_folder(Context* context, Board board, Claim cla
   context->progress(std::format(
       "{}: restoring {} onto {}{}", claim.claim, human_size(saved.used_bytes), board.name,
       existing == ExistingFolder::keep ? ", unless its folder is there" : ""));
-  ClaimRequest request = CO_TRY(restore_request(*source, board, std::move(claim), saved));
+  ClaimRequest request = CO_TRY(restore_request(*source, board, claim, saved));
   request.replaces = existing == ExistingFolder::replace;
-  co_return !CO_TRY(co_await run_claim_job(context, std::move(board), std::move(request))).is_kept;
+  const Result<ClaimResult> result = co_await run_claim_job(context, board, std::move(request));
+  if (!result && result.error() == ErrorCode::cancelled && !has_pending_job(*context) &&
+      board.status.has(protocol::Capability::job_stop))
+    co_await uncancelled(discard_download(context, board, claim));
+  co_return !CO_TRY(result).is_kept;
 }
 
 Task<Result<>> move_local_volume(Context* context, Session session, std::string volume,
                                  std::string node) {
-  const std::string volumes = "/api/v1/persistentvolumes";
-  const std::string path = volumes + "/" + http::percent_encode(volume);
-  json::Value moved = CO_TRY(co_await ask(session, "GET", path, {}));
+  kube::Client client = session.client();
+  json::Value moved = CO_TRY(co_await client.get(resources::volumes, "", volume));
   json::erase(moved, {"status"});
   for (const char* field : {"uid", "resourceVersion", "managedFields", "creationTimestamp"})
     json::erase(moved, {"metadata", field});
@@ -110,11 +123,12 @@ Task<Result<>> move_local_volume(Context* context, Session session, std::string 
                              {"values", json::Array{json::Value(node)}}};
   json::set(moved, {"spec", "nodeAffinity", "required", "nodeSelectorTerms"},
             json::Array{json::Object{{"matchExpressions", json::Array{on_node}}}});
-  CO_TRY(
-      co_await retry(context, context->timeout, [&] { return force_volume_away(session, path); }));
-  CO_TRY(co_await retry(context, context->timeout,
-                        [&] { return ask(session, "POST", volumes, moved); }));
-  co_return co_await delete_pods_elsewhere(session, moved, node);
+  // Once the old one is deleted, only this process knows what the new one has to be.
+  const auto recreate = [=] { return recreate_volume(context, session, moved); };
+  context->begin_work(volume, {"the PersistentVolume " + volume + " may be missing", recreate});
+  CO_TRY(co_await recreate());
+  context->end_work(volume);
+  co_return co_await delete_pods_elsewhere(client, moved, node);
 }
 
 Task<Result<std::string>> set_folder_aside(Context* context, Board board, Claim claim) {

@@ -81,7 +81,8 @@ Task<Result<>> open_repository(RepositoryJob* job, MissingRepository missing) {
   if (!snapshots && snapshots.error() == ErrorCode::not_found &&
       missing == MissingRepository::refuse)
     co_return refuse(
-        "the repository is gone. If its disk is mounted, `tripod backup --now` makes a new one");
+        {.remedies = {remedy::back_up_now().after("if its disk is mounted, this makes a new one")}},
+        "the repository is gone");
   if (!snapshots && snapshots.error() == ErrorCode::not_found) {
     if (missing == MissingRepository::replace)
       job->warnings.emplace_back("the repository was gone, and the new one has no earlier backups");
@@ -259,9 +260,9 @@ std::vector<protocol::ClaimBackup> assess_claims(RepositoryJob& job,
 Task<Result<std::vector<std::string>>> make_namespace_flags(Context* context,
                                                             const Cluster* cluster) {
   const Session session = CO_TRY(cluster->api(*context));
-  const json::Value list = CO_TRY(co_await ask(session, "GET", "/api/v1/namespaces", {}));
+  const json::Array list = CO_TRY(co_await list_objects(session.client(), resources::namespaces));
   std::vector<std::string> flags;
-  for (const json::Value& each : json::items_of(list, "items")) {
+  for (const json::Value& each : list) {
     if (!kube::is_deleting(each))
       flags.push_back(std::format("--tag={}{}", namespace_tag, kube::name_of(each)));
   }
@@ -359,7 +360,7 @@ Task<Result<protocol::BackupRecord>> save_to_repository(Context* context, const 
   // is dated ahead may hide.
   if (job.last_name.starts_with(job.backup.prefix) &&
       job.last_name >= job.backup.prefix + https::compact_time(context->world.clock.wall_now()))
-    CO_TRY(co_await context->pause());
+    CO_TRY(co_await async::sleep_for(context->world.clock, std::chrono::seconds(1)));
   ClaimListing earlier;
   if (settings.volumes) earlier = CO_TRY(co_await list_claims(context, cluster));
   Backup state = CO_TRY(co_await gather_contents(context, cluster, false, "")).cluster;

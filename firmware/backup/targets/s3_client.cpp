@@ -61,9 +61,8 @@ std::unexpected<Error> describe_refusal(const std::string& what, const http::Res
                                  message.empty() ? "" : ": ", message);
   std::ranges::replace(text, '\n', ' ');
   if (status == 403)
-    return fail_with(
-        {"s3-credentials-file", "The server refuses this key, or the key lacks a permission."},
-        {code, std::move(text)});
+    return explain({.field = "s3-credentials-file"},
+                   {code, text + "; the key is wrong, or lacks a permission"});
   return fail(code, std::move(text));
 }
 

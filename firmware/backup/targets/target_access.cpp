@@ -4,7 +4,6 @@
 
 #include "firmware/backup/backup_file.h"
 #include "firmware/node/config/smb.h"
-#include "platform/boards/system/host.h"
 #include "platform/https/connect.h"
 #include "platform/os/text_file.h"
 
@@ -22,9 +21,7 @@ Result<> read_smb_credentials(const Context& context, const protocol::TargetOpti
   if (!options.smb_credentials_file) return {};
   TRY(read_if_given(context, options.smb_credentials_file, text));
   if (const auto login = node::parse_smb_login(text); !login)
-    return explain(
-        {"smb-credentials-file", "Enter the user name, without quotes, and its password."},
-        wrap(*options.smb_credentials_file, login.error()).error());
+    return explain({.field = "smb-credentials-file"}, login.error());
   return {};
 }
 
@@ -50,13 +47,12 @@ Result<> apply_s3_options(const Context& context, const protocol::TargetOptions&
   TRY(read_if_given(context, options.s3_credentials_file, access.s3.credentials));
   TRY(read_if_given(context, options.s3_ca_file, access.s3.authority_pem));
   if (access.s3.endpoint.empty() || access.s3.credentials.empty())
-    return refuse({access.s3.endpoint.empty() ? "s3-endpoint" : "s3-credentials-file",
-                   "Enter the address of the S3 server, the access key and the secret key."},
-                  "{}: expected --s3-endpoint and --s3-credentials-file", access.target);
+    return refuse({.field = access.s3.endpoint.empty() ? "s3-endpoint" : "s3-credentials-file"},
+                  "{} needs the address of the S3 server, the access key and the secret key",
+                  access.target);
   if (const auto url = https::parse_web_url(access.s3.endpoint); !url || url->path != "/")
-    return refuse(
-        {"s3-endpoint", "Enter an address without a path, for example https://nas.lan:9000."},
-        "--s3-endpoint: expected a URL without a path, for example https://nas.lan:9000");
+    return refuse({.field = "s3-endpoint"},
+                  "expected a URL without a path, for example https://nas.lan:9000");
   return {};
 }
 
@@ -82,11 +78,11 @@ Result<> apply_repository_options(const Context& context, const protocol::Target
   TRY(read_if_given(context, options.rest_ca_file, repository.authority_pem));
   TRY(read_smb_credentials(context, options, repository.credentials));
   if (repository.passphrase.empty())
-    return refuse({"passphrase-file", "Enter the passphrase of the backups."},
-                  "{}: expected --passphrase-file", access.target);
+    return refuse({.field = "passphrase-file"}, "{} needs the passphrase of its backups",
+                  access.target);
   if (place->kind == node::BackupTarget::Kind::s3 && repository.credentials.empty())
-    return refuse({"s3-credentials-file", "Enter the access key and the secret key."},
-                  "{}: expected --s3-credentials-file", access.target);
+    return refuse({.field = "s3-credentials-file"}, "{} needs the access key and the secret key",
+                  access.target);
   return {};
 }
 
@@ -120,7 +116,7 @@ Result<std::string> normalized_target(os::Storage& storage, const std::string& a
                                               "the repository; restore one by its path, as {}/{}",
                                               folder, std::ranges::max(names)));
   }
-  return std::format("{}{}", is_repository ? node::restic_scheme : "", boards::real_path(folder));
+  return std::string(is_repository ? node::restic_scheme : "") + TRY(storage.real_path(folder));
 }
 
 }  // namespace
@@ -135,29 +131,25 @@ Result<RepositoryAccess> repository_access_of(const Profile& profile) {
 }
 
 Result<> check_target_options(const protocol::TargetOptions& options, const std::string& target) {
-  constexpr const char* unused = "This kind of target does not use this. Leave it empty.";
   const bool is_bucket = target.starts_with("s3://");
   if (options.s3_endpoint && !is_bucket)
-    return refuse({"s3-endpoint", unused},
-                  "--s3-endpoint: only for a target that begins with s3://");
+    return refuse({.field = "s3-endpoint"}, "only for a target that begins with s3://");
   for (const auto& [flag, value] : {std::pair("s3-region", &options.s3_region),
                                     std::pair("s3-credentials-file", &options.s3_credentials_file),
                                     std::pair("s3-ca-file", &options.s3_ca_file)}) {
     if (value->has_value() && !is_bucket && !target.starts_with("restic:s3:"))
-      return refuse({flag, unused},
-                    "--{}: only for a target that begins with s3:// or restic:s3:", flag);
+      return refuse({.field = flag}, "only for a target that begins with s3:// or restic:s3:");
   }
   for (const auto& [flag, value] :
        {std::pair("rest-credentials-file", &options.rest_credentials_file),
         std::pair("rest-ca-file", &options.rest_ca_file)}) {
     if (value->has_value() && !target.starts_with("restic:rest:"))
-      return refuse({flag, unused}, "--{}: only for a target that begins with restic:rest:", flag);
+      return refuse({.field = flag}, "only for a target that begins with restic:rest:");
   }
   if (options.smb_credentials_file && !target.starts_with(node::smb_scheme) &&
       !target.starts_with("restic:smb://"))
-    return refuse(
-        {"smb-credentials-file", unused},
-        "--smb-credentials-file: only for a target that begins with smb:// or restic:smb://");
+    return refuse({.field = "smb-credentials-file"},
+                  "only for a target that begins with smb:// or restic:smb://");
   return {};
 }
 
@@ -167,8 +159,8 @@ Task<Result<TargetAccess>> find_target_access(Context* context, std::string argu
   TargetAccess access;
   if (cluster != nullptr) access = CO_TRY(co_await access_of_cluster(context, cluster));
   if (argument.empty() && access.target.empty())
-    co_return refuse({.reason = "The cluster has no backup target. Set up backups first."},
-                     "no board has a backup.target; expected a TARGET");
+    co_return refuse({.remedies = {choose_backup_target()}},
+                     "no board has a backup target; set one up, or name one");
   if (argument.empty() && !context->checkpoint.is_on_board() &&
       (access.target.starts_with('/') || access.repository.is_folder()))
     co_return refuse(

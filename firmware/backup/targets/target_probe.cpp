@@ -13,7 +13,7 @@
 namespace tripod::operations {
 namespace {
 
-// The explanations in this file name keys of [backup], as the flags of a restore do.
+// The errors in this file name keys of [backup], as the flags of a restore do.
 
 constexpr Duration probe_request_timeout = std::chrono::seconds(12);
 constexpr Duration probe_storage_timeout = std::chrono::seconds(25);
@@ -186,10 +186,8 @@ class TargetProbe {
         restic_ ? restic_->outgoing() : profile_.with_ca_content(settings_.outgoing);
     https::ClientContext tls;
     if (url.tls)
-      tls = CO_TRY(explain(
-          {ca_key,
-           "Add the certificate of the authority that has signed the server's certificate."},
-          https::open_context(world, outgoing, {.authority_pem = authority_pem})));
+      tls = CO_TRY(explain({.field = ca_key},
+                           https::open_context(world, outgoing, {.authority_pem = authority_pem})));
     http::NetworkOptions route = CO_TRY(https::route_to(world, outgoing, url, std::move(tls)));
     const std::string next_hop = route.host;
     auto server = std::make_unique<Connection>(world, std::move(route));
@@ -197,37 +195,40 @@ class TargetProbe {
         co_await server->send({.method = "HEAD", .path = url.path}, {}, probe_request_timeout);
     if (answer) co_return server;
     co_await server->close();
-    co_return explain(describe_unreached(next_hop, answer.error(), address_key(), ca_key),
-                      answer.error());
+    co_return std::unexpected(unreached_error(next_hop, answer.error(), address_key(), ca_key));
   }
 
-  Explanation describe_unwritten(const Error& error) const {
+  /// The key at fault, and what to say.
+  std::pair<std::string, std::string> describe_unwritten(const Error& error) const {
     const bool is_bucket = target_.kind == Kind::s3;
     if (error == ErrorCode::denied && is_bucket)
       return {login_key(),
-              "The server refuses this key. Check the access key, the secret key, and that they "
-              "may write to the bucket."};
+              "the server refuses this key; check the access key, the secret key, and that they "
+              "may write to the bucket"};
     if (error == ErrorCode::denied && target_.kind == Kind::rest)
       return {login_key(),
-              "The server refuses this login. Check the user name, the password, and that this "
-              "user may write there."};
+              "the server refuses this login; check the user name, the password, and that this "
+              "user may write there"};
     if (error == ErrorCode::denied)
-      return {login_key(), "The boards may not write to this folder. Allow that on the server."};
+      return {login_key(), "the boards may not write to this folder; allow that on the server"};
     if (error == ErrorCode::not_found)
-      return {"target", std::format("There is no such {}. Check its name, or create it first.",
+      return {"target", std::format("there is no such {}; check its name, or create it first",
                                     is_bucket ? "bucket" : "folder")};
-    if (error == ErrorCode::no_space) return {"target", "The target is full."};
+    if (error == ErrorCode::no_space) return {"target", "the target is full"};
     return {address_key(),
-            "The test file was not stored. Check that this is the right kind of server, and that "
-            "it is neither read-only nor full."};
+            "the test file was not stored; check that this is the right kind of server, and that "
+            "it is neither read-only nor full"};
   }
 
   Task<Result<>> try_file(ProbeFile* file) {
     const Bytes content =
         std::format("tripod has tested this target. This file can be deleted. {:016x}\n",
                     context_.world.entropy.next());
-    if (const Result<> written = co_await file->write(content); !written)
-      co_return explain(describe_unwritten(written.error()), written.error());
+    if (const Result<> written = co_await file->write(content); !written) {
+      const auto [key, text] = describe_unwritten(written.error());
+      context_.progress(written.error().message);
+      co_return explain({.field = key}, {written.error().code, text});
+    }
     Result<> verified = co_await verify(file, content);
     if (!co_await file->remove() && verified)
       found_.warnings.emplace_back(
@@ -256,9 +257,9 @@ class TargetProbe {
           "this login may not read, so it can neither verify nor restore a backup");
       co_return Result<>{};
     }
-    co_return explain({is_denied ? login_key() : address_key(),
-                       "The test file was stored, but cannot be read back."},
-                      read.error());
+    co_return explain(
+        {.field = is_denied ? login_key() : address_key()},
+        wrap("the test file was stored, but cannot be read back", read.error()).error());
   }
 
   Task<Result<>> try_passphrase(const Restic* restic) {
@@ -282,14 +283,14 @@ Task<Result<>> probe_target(Context* context, const Profile* profile, TargetFind
   const node::BackupSection settings = CO_TRY(profile->config()).backup;
   const node::BackupTarget target = CO_TRY(node::parse_backup_target(settings.target));
   TargetProbe probe(*context, *profile, settings, target, *found);
-  ExplanationScope explanations;
+
   const Result<> probed = co_await probe.run();
   if (probed) co_return Result<>{};
-  Explanation failure = explanations.find(probed.error());
-  if (probed.error() == ErrorCode::timeout)
-    failure.reason = "The server does not answer. Check the address, and that it is switched on.";
-  failure.field = "backup." + (failure.field.empty() ? "target" : failure.field);
-  co_return fail_with(std::move(failure), probed.error());
+  Error failure = probed.error();
+  if (failure == ErrorCode::timeout)
+    failure.message = "the server does not answer; check the address, and that it is switched on";
+  const std::string key = details_of(failure).field;
+  co_return explain({.field = "backup." + (key.empty() ? "target" : key)}, std::move(failure));
 }
 
 }  // namespace tripod::operations

@@ -11,7 +11,6 @@
 #include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/system/host.h"
-#include "platform/linux/files/file_reader.h"
 
 namespace tripod::operations {
 namespace {
@@ -48,14 +47,14 @@ class FolderStore final : public BackupStore {
     const auto names = CO_TRY(storage_.list(folder_));
     for (const std::string& name : names) {
       if (!name.starts_with(prefix)) continue;
-      const auto file = linux_os::open_file(folder_ + name);
+      const auto file = storage_.open_file(folder_ + name);
       files.push_back({name, file ? static_cast<std::int64_t>((*file)->size_bytes()) : -1});
     }
     co_return files;
   }
   Task<Result<>> read(std::string name, Sink* sink) override {
     boards::drop_cached_pages(folder_ + name);
-    const auto file = CO_TRY(linux_os::open_file(folder_ + name));
+    const auto file = CO_TRY(storage_.open_file(folder_ + name));
     while (true) {
       Bytes piece = CO_TRY(file->read(1 << 20));
       if (piece.empty()) co_return Result<>{};
@@ -78,10 +77,7 @@ class FolderStore final : public BackupStore {
 /// Returns the first address of the server that answers. The kernel would wait for minutes.
 Task<Result<std::string>> find_file_server(os::World world, std::string host, std::uint16_t port) {
   const auto addresses = co_await async::resolve(world.network, host);
-  if (!addresses)
-    co_return explain(
-        describe_unreached(host, addresses.error(), ""),
-        wrap("expected an IP address, or a name that DNS knows", addresses.error()).error());
+  if (!addresses) co_return std::unexpected(unreached_error(host, addresses.error(), ""));
   Error failure{ErrorCode::not_found, "it has no address"};
   for (const std::string& ip : *addresses) {
     const auto connected = co_await async::with_timeout(world.clock, share_connect_timeout,
@@ -89,9 +85,8 @@ Task<Result<std::string>> find_file_server(os::World world, std::string host, st
     if (connected) co_return ip;
     failure = connected.error();
   }
-  co_return explain(
-      describe_unreached(host, failure, ""),
-      wrap(std::format("{} does not answer on port {}", host, port), failure).error());
+  co_return wrap(std::format("{} does not answer on port {}", host, port),
+                 unreached_error(host, failure, ""));
 }
 
 Task<Result<>> mount_nfs(os::World world, node::BackupTarget target) {
@@ -104,17 +99,20 @@ Task<Result<>> mount_nfs(os::World world, node::BackupTarget target) {
     mounted = boards::PodGround().mount(version, share_mount_point);
     if (mounted) break;
   }
-  co_return explain({.reason = "The NFS folder cannot be opened. Check its path, and that the "
-                               "server shares it with the addresses of all boards."},
-                    std::move(mounted));
+  if (mounted) co_return mounted;
+  co_return fail(
+      mounted.error().code,
+      std::format("the NFS folder cannot be opened; check its path, and that the server shares it "
+                  "with the addresses of all boards ({})",
+                  mounted.error().message));
 }
 
 std::string_view advice_for_login(const boards::SmbLogin& login) {
-  if (login.user.empty()) return "tripod came as a guest, because it has no smb-credentials-file";
+  if (login.user.empty()) return "tripod came as a guest, because it has no user name and password";
   const std::string& password = login.password;
   if (trim(password) != password || password.starts_with('"') || password.starts_with('\''))
-    return "the blanks or quotes around the password in the smb-credentials-file are a part of it";
-  return "check the username and password in the smb-credentials-file, and that user's rights";
+    return "the blanks or quotes around the password are a part of it";
+  return "check the user name, the password, and that user's rights";
 }
 
 Task<Result<>> mount_smb_target(os::World world, node::BackupTarget target,
@@ -124,22 +122,16 @@ Task<Result<>> mount_smb_target(os::World world, node::BackupTarget target,
   if (!credentials.empty()) login = CO_TRY(node::parse_smb_login(credentials));
   if (const Result<> usable = boards::check_smb_client(); !usable) {
     co_return refuse(
-        {.reason =
-             "The system of this board cannot open SMB shares. Choose another kind of target."},
-        "{}. Or mount the share another way, as by `rclone mount`, and name {}/FOLDER as the "
-        "target",
+        "{}. Choose another kind of target; or mount the share another way, as by rclone, and name "
+        "{}/FOLDER as the target",
         usable.error().message, target.is_restic ? node::restic_scheme : "");
   }
   const std::string ip = CO_TRY(co_await find_file_server(world, folder.server, folder.port));
   CO_TRY(boards::use_private_mounts());
   const Result<> mounted = boards::mount_smb(folder, ip, login, share_mount_point);
   if (mounted || mounted.error() != ErrorCode::denied) co_return mounted;
-  co_return refuse(
-      {"smb-credentials-file",
-       as_sentence(mounted.error().message) +
-           (login.user.empty() ? " Enter a user name and a password."
-                               : " Check the user name, the password, and that user's rights.")},
-      "{}; {}", mounted.error().message, advice_for_login(login));
+  co_return refuse({.field = "smb-credentials-file"}, "{}; {}", mounted.error().message,
+                   advice_for_login(login));
 }
 
 }  // namespace
@@ -210,7 +202,7 @@ Task<Result<std::string>> backup_prefix(Context* context, const Cluster* cluster
   if (cluster->id.empty()) co_return refuse("the boards do not report one id of their cluster");
   const Session session = CO_TRY(cluster->api(*context));
   const json::Value system =
-      CO_TRY(co_await ask(session, "GET", "/api/v1/namespaces/kube-system", {}));
+      CO_TRY(co_await session.client().get(resources::namespaces, "", "kube-system"));
   co_return std::format(
       "tripod-{}-", to_hex(sha256(cluster->id + text_at(system, "metadata", "uid"))).substr(0, 8));
 }

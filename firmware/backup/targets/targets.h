@@ -11,6 +11,10 @@ namespace tripod::operations {
 /// itself cannot tell, because S3 needs it before the first byte.
 inline constexpr const char* missing_note_suffix = ".missing";
 
+inline Remedy choose_backup_target() {
+  return remedy::choose_setting("backup.target", "URL", "set up backups");
+}
+
 inline constexpr const char* share_mount_point = "/run/tripod-backup/";
 /// Mounts a target on NFS or SMB at `share_mount_point`, for this thread and its children alone.
 /// `smb_credentials` is the text of a credentials file, or empty for a guest.

@@ -4,13 +4,14 @@
 #include <format>
 
 #include "firmware/admin/errors.h"
-#include "firmware/admin/text.h"
+#include "firmware/claims/volumes/volume_plans.h"
 #include "firmware/kube/match/node_fit.h"
+#include "firmware/kube/object.h"
 #include "firmware/kube/values/quantity.h"
-#include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/kube/volumes/storage_class.h"
 #include "firmware/storage/api/objects.h"
+#include "platform/base/human_size.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
@@ -52,10 +53,8 @@ Result<std::uint64_t> choose_volume_size(const ClassChangeFacts& facts,
       "a volume of {} does not fit on {}, where volumes may take {} MiB more",
       volume_size_text(size), own <= other ? facts.board : "a second board", most >> 20);
   if (least > most) return refuse("{}; free space there, for example of unused images", lack);
-  const std::string range =
-      std::format("from {} to {}", volume_size_text(least), volume_size_text(most));
-  return refuse({.field = "size", .reason = as_sentence(lack + "; choose a size " + range)},
-                "{}; expected --size {}", lack, range);
+  return refuse({.field = "size"}, "{}; choose a size from {} to {}", lack, volume_size_text(least),
+                volume_size_text(most));
 }
 
 struct ClaimTemplate {
@@ -129,21 +128,25 @@ Result<ClassChangePlan> plan_class_change(const ClassChangeFacts& facts,
           "Flux is told to replace {} by force, and would make an empty one; turn that off first",
           kube::key_of(facts.claim));
   }
-  ClassChangePlan plan{TRY(choose_volume_size(facts, size_bytes))};
+  const std::uint64_t size = TRY(choose_volume_size(facts, size_bytes));
+  const std::string claim = kube::key_of(facts.claim);
+  Plan plan = TRY(plan_pod_stops(facts.pods, claim));
+  plan.action = std::format(
+      "This copies {0} ({1}) to a replicated volume of {2}, on {3} and a second board. The old "
+      "data "
+      "stay on {3}.",
+      claim, human_size(static_cast<std::int64_t>(facts.used_bytes)), volume_size_text(size),
+      facts.board);
   if (const auto flux = kube::label(facts.claim, "kustomize.toolkit.fluxcd.io/name"); !flux.empty())
-    plan.warnings.push_back(
+    plan.notes.push_back(
         std::format("Suspend Flux's Kustomization {} first, or it may delete the claim.", flux));
   if (!facts.has_spare_vote)
-    plan.warnings.emplace_back(
+    plan.notes.emplace_back(
         "The cluster has no vote to spare, so writes to the volume will stop if either of its "
         "boards fails. "
         "A further board that votes, such as a witness, prevents that.");
   for (const json::Value& pod : facts.pods) {
     const std::string_view name = kube::name_of(pod);
-    if (!json::get_string(pod, "spec", "nodeName").empty() && !kube::may_delete_for_hold(pod))
-      return refuse(
-          "the pod {} uses {}, and might not start again; wait until it has ended, or delete it",
-          name, kube::key_of(facts.claim));
     // If the change fails, that is the only board with its data.
     if (!can_schedule_on(facts, pod, facts.board))
       return fail(ErrorCode::unavailable,
@@ -151,16 +154,16 @@ Result<ClassChangePlan> plan_class_change(const ClassChangeFacts& facts,
                               "tainted, or does not match its node selector",
                               name, facts.board));
     const auto takes_over = [&](const auto& board) {
-      return board.first != facts.board && board.second >= plan.size_bytes &&
+      return board.first != facts.board && board.second >= size &&
              can_schedule_on(facts, pod, board.first);
     };
     if (std::ranges::none_of(facts.spare_bytes, takes_over))
-      plan.warnings.push_back(
+      plan.notes.push_back(
           std::format("The pod {} may run on no other board with room for a copy. Its data will "
                       "outlive {}, but it will not fail over.",
                       name, facts.board));
   }
-  return plan;
+  return ClassChangePlan{size, std::move(plan)};
 }
 
 Result<> check_successors(const std::vector<apps::Workload>& workloads, const json::Value& claim) {
@@ -193,8 +196,8 @@ Result<> check_no_pod_is_missing(const std::vector<apps::Workload>& workloads,
   return {};
 }
 
-std::vector<std::string> manifest_advice(const json::Value& claim, const json::Value& stateful_sets,
-                                         const json::Value& classes, bool is_for_page) {
+ManifestAdvice manifest_advice(const json::Value& claim, const json::Value& stateful_sets,
+                               const json::Value& classes) {
   const std::string_view size = json::get_string(claim, "spec", "resources", "requests", "storage");
   const auto [set, pattern] = template_of_claim(claim, stateful_sets);
   if (set == nullptr) {
@@ -205,22 +208,24 @@ std::vector<std::string> manifest_advice(const json::Value& claim, const json::V
     if (const auto flux = kube::label(claim, "kustomize.toolkit.fluxcd.io/name"); !flux.empty())
       advice.push_back(std::format(
           "Keep Flux's Kustomization {} suspended until it has the new manifest.", flux));
-    return advice;
+    return {std::move(advice)};
   }
   for (const json::Value& each : json::items_of(classes, "items")) {
     if (kube::name_of(each) == kube::storage_class_of(*pattern) &&
         json::get_string(each, "provisioner") == kube::replicated::driver)
       return {};
   }
-  const std::string removal =
-      is_for_page ? "have the StatefulSet deleted without its pods"
-                  : std::format("run `kubectl delete statefulset -n {} {} --cascade=orphan`",
-                                kube::namespace_of(claim), kube::name_of(*set));
-  return {std::format("The StatefulSet {} needs no change, and its upgrades work as before.",
-                      kube::name_of(*set)),
-          std::format("Its new claims still follow its template, which cannot be edited. To change "
-                      "that, {}; then, {}, and upgrade.",
-                      removal, definition_change(*set, size))};
+  Remedy removal =
+      remedy::external(std::format("kubectl delete statefulset -n {} {} --cascade=orphan",
+                                   kube::namespace_of(claim), kube::name_of(*set)),
+                       "have the StatefulSet deleted without its pods");
+  return {
+      {std::format("The StatefulSet {} needs no change, and its upgrades work as before.",
+                   kube::name_of(*set)),
+       std::format("Its new claims still follow its template, which cannot be edited. To change "
+                   "that, delete the StatefulSet without its pods; then, {}, and upgrade.",
+                   definition_change(*set, size))},
+      {std::move(removal).after("to change the template")}};
 }
 
 }  // namespace tripod::operations

@@ -3,7 +3,9 @@
 
 #include <map>
 
+#include "firmware/admin/plan.h"
 #include "firmware/apps/model/workloads.h"
+#include "firmware/health/problem.h"
 #include "platform/base/result.h"
 #include "platform/json/json.h"
 
@@ -23,7 +25,7 @@ struct ClassChangeFacts {
 
 struct ClassChangePlan {
   std::uint64_t size_bytes = 0;
-  std::vector<std::string> warnings = {};
+  Plan plan = {};
 };
 
 /// "5Gi".
@@ -43,9 +45,13 @@ Result<> check_successors(const std::vector<apps::Workload>& workloads, const js
 Result<> check_no_pod_is_missing(const std::vector<apps::Workload>& workloads,
                                  const json::Value& claim);
 
+struct ManifestAdvice {
+  std::vector<std::string> sentences = {};
+  std::vector<health::Remedy> remedies = {};
+};
 /// What to change in the chart or manifest of a claim, which is given as it is after the change.
 /// `stateful_sets`: the list of its namespace. `classes`: the list of StorageClasses.
-std::vector<std::string> manifest_advice(const json::Value& claim, const json::Value& stateful_sets,
-                                         const json::Value& classes, bool is_for_page);
+ManifestAdvice manifest_advice(const json::Value& claim, const json::Value& stateful_sets,
+                               const json::Value& classes);
 
 }  // namespace tripod::operations

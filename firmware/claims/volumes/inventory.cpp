@@ -9,12 +9,6 @@
 namespace tripod::operations {
 namespace {
 
-/// As one List object.
-Task<Result<json::Value>> list_all(kube::Client client, kube::Resource resource) {
-  json::Array items = CO_TRY(co_await list_objects(client, resource));
-  co_return json::Object{{"items", std::move(items)}};
-}
-
 Task<void> ask_for_folders(Context* context, Cluster* cluster, std::vector<Claim> claims) {
   for (Board& board : cluster->boards) {
     if (board.answers()) board.folders = co_await list_folders(context, board, claims);
@@ -64,20 +58,27 @@ std::int64_t room_left(const Board& board, const std::vector<Claim>& claims) {
 
 }  // namespace
 
+Task<Result<json::Value>> list_as_document(kube::Client client, kube::Resource resource,
+                                           std::string name_space) {
+  json::Array items = CO_TRY(co_await list_objects(client, resource, std::move(name_space)));
+  co_return json::Object{{"items", std::move(items)}};
+}
+
 Task<Result<ClaimListing>> list_claims(Context* context, const Cluster* cluster) {
   const Session session = CO_TRY(cluster->api(*context));
   const kube::Client client = session.client();
   const VolumeListing replicated = CO_TRY(co_await list_volumes(context, cluster));
-  const json::Value volumes = CO_TRY(co_await list_all(client, resources::volumes));
-  const json::Value claims = CO_TRY(co_await list_all(client, resources::claims));
+  const json::Value volumes = CO_TRY(co_await list_as_document(client, resources::volumes));
+  const json::Value claims = CO_TRY(co_await list_as_document(client, resources::claims));
   ClaimListing listing = node::parse_claims(claims, volumes, replicated.volumes);
   if (std::ranges::contains(listing.claims, Claim::Kind::local, &Claim::kind))
-    node::note_absent_nodes(listing, CO_TRY(co_await list_all(client, resources::nodes)));
+    node::note_absent_nodes(listing, CO_TRY(co_await list_as_document(client, resources::nodes)));
   co_return listing;
 }
 
 Task<protocol::FolderReport> list_folders(Context* context, Board board,
                                           std::vector<Claim> claims) {
+  if (!board.status.has(protocol::Capability::claim_folders)) co_return protocol::FolderReport();
   std::set<std::string> directories;
   for (const Claim& claim : claims) {
     if (claim.kind == Claim::Kind::local)
@@ -89,8 +90,7 @@ Task<protocol::FolderReport> list_folders(Context* context, Board board,
       status_timeout);
   protocol::FolderReport report;
   if (answer) json::read_fields(*answer, report);
-  if (!answer && answer.error() != ErrorCode::not_found && answer.error() != ErrorCode::denied)
-    report.error = answer.error().message;
+  if (!answer && answer.error() != ErrorCode::denied) report.error = answer.error().message;
   co_return report;
 }
 
@@ -152,10 +152,6 @@ Task<Plan> losses_on_board(Context* context, Cluster cluster, std::string board)
 Task<Plan> losses_below(Context* context, Cluster cluster, std::string board, std::string path) {
   if (!path.starts_with("volumes/") && !path.starts_with("host/")) co_return Plan();
   co_return co_await observe_losses(context, &cluster, std::move(board), std::move(path));
-}
-
-Task<std::string> name_claims_on(Context* context, Cluster cluster, std::string board) {
-  co_return loss_lines(co_await losses_on_board(context, cluster, board));
 }
 
 Task<std::string> name_claims_below(Context* context, Cluster cluster, std::string board,

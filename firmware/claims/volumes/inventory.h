@@ -14,6 +14,9 @@ using protocol::backup_annotation;
 using protocol::Claim;
 using protocol::ClaimListing;
 
+/// list_objects(), as the "items" of one object.
+Task<Result<json::Value>> list_as_document(kube::Client client, kube::Resource resource,
+                                           std::string name_space = {});
 /// From the Kubernetes API.
 Task<Result<ClaimListing>> list_claims(Context* context, const Cluster* cluster);
 /// The directories of those claims on that board. It has none if the board runs release 0.3.0.
@@ -42,7 +45,6 @@ Task<Plan> losses_on_board(Context* context, Cluster cluster, std::string board)
 Task<Plan> losses_below(Context* context, Cluster cluster, std::string board, std::string path);
 
 // TRANSITIONAL
-Task<std::string> name_claims_on(Context* context, Cluster cluster, std::string board);
 Task<std::string> name_claims_below(Context* context, Cluster cluster, std::string board,
                                     std::string path);
 

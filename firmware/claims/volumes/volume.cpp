@@ -38,11 +38,11 @@ Result<Volume> find_volume(const Volumes& volumes, std::string_view wanted) {
   if (names.size() > 1)
     return refuse({.field = "NAMESPACE/CLAIM"}, "several volumes were made for {}; name one of {}",
                   wanted, join(names, ", "));
-  return fail_with(
-      {.field = "NAMESPACE/CLAIM", .reason = std::format("{} has no replicated volume.", wanted)},
+  return explain(
+      {.field = "NAMESPACE/CLAIM", .remedies = {remedy::list_volumes()}},
       {ErrorCode::not_found,
        std::format("no replicated volume is bound to \"{}\"; expected NAMESPACE/CLAIM of a "
-                   "Bound claim of the class `replicated`, as in `tripod volume list`",
+                   "Bound claim of the class replicated",
                    wanted)});
 }
 
@@ -78,11 +78,8 @@ std::vector<Volume::Copy> stale_copies(const Volume& volume, const Cluster& clus
 
 Result<> SoleCopies::check(std::string_view board) const {
   if (claims.empty()) return {};
-  return refuse(
-      {.reason = std::format("{} has the only current copy of {}.", board, join(claims, ", ")),
-       .override_flag = "force"},
-      "{} has the only current copy of {}; see `tripod status`. --force does it anyway", board,
-      join(claims, ", "));
+  return refuse({.override_flag = "force", .remedies = {remedy::show_status()}},
+                "{} has the only current copy of {}", board, join(claims, ", "));
 }
 
 SoleCopies sole_copies(const Volumes& volumes, const Cluster& cluster, std::string_view board) {
@@ -105,9 +102,9 @@ SoleCopies sole_copies(const Volumes& volumes, const Cluster& cluster, std::stri
   return sole;
 }
 
-std::set<std::string> nodes_of_users(const json::Value& pods, const Volume& volume) {
+std::set<std::string> nodes_of_users(const json::Array& pods, const Volume& volume) {
   std::set<std::string> nodes;
-  for (const json::Value& pod : json::items_of(pods, "items")) {
+  for (const json::Value& pod : pods) {
     for (const json::Value& each : json::items_of(pod, "spec", "volumes")) {
       const std::string claim =
           json::find(each, "ephemeral") != nullptr

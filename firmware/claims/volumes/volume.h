@@ -11,10 +11,12 @@ namespace tripod::operations {
 inline constexpr std::string_view volumes_path = "/tripod/v1/volumes";
 
 inline std::unexpected<Error> refuse_mounted(std::string_view claim) {
-  return refuse(
-      {.field = "NAMESPACE/CLAIM",
-       .reason = std::format("{} is in use. Stop the application that uses it first.", claim)},
-      "{} is mounted; stop its pods first, for example by `kubectl scale --replicas=0`", claim);
+  return refuse({.field = "NAMESPACE/CLAIM"}, "{} is mounted; stop its pods first", claim);
+}
+
+inline std::unexpected<Error> refuse_changing_class(const std::string& claim) {
+  return refuse({.field = "NAMESPACE/CLAIM", .remedies = {remedy::cancel_class_change(claim)}},
+                "{} is changing its class; wait for that, or cancel it", claim);
 }
 
 using protocol::parse_volumes;
@@ -23,17 +25,6 @@ using protocol::Volumes;
 
 inline Result<> check_unmounted(const Volume& volume) {
   return volume.mounted ? refuse_mounted(volume.claim) : Result<>();
-}
-
-/// For --if-lost.
-inline Result<> check_lost(const Volume& volume) {
-  if (volume.state == "Lost") return {};
-  return refuse(
-      {.field = "if-lost",
-       .reason = std::format("{} is {}, so a copy may have survived with newer data.", volume.claim,
-                             volume.state)},
-      "{} is {}, so a copy may have survived with newer data. To give that up, leave out --if-lost",
-      volume.claim, volume.state);
 }
 
 /// Both are those of firmware/health/volume_view.h.
@@ -57,8 +48,8 @@ struct SoleCopies {
 /// are down do not count.
 SoleCopies sole_copies(const Volumes& volumes, const Cluster& cluster, std::string_view board);
 
-/// The nodes of the unfinished pods that mount the volume. `pods`: the list of its namespace.
-std::set<std::string> nodes_of_users(const json::Value& pods, const Volume& volume);
+/// The nodes of the unfinished pods that mount the volume. `pods`: those of its namespace.
+std::set<std::string> nodes_of_users(const json::Array& pods, const Volume& volume);
 
 /// Orders `boards` for an import. First come those on which its pods wait. Then come those with the
 /// primaries of the volume's namespace, because a pod may mount several of them; then those with

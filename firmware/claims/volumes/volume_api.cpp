@@ -30,16 +30,24 @@ Task<Result<Bytes>> VolumeApi::send(Request request) {
 }
 
 Task<Result<Bytes>> VolumeApi::send_with_retries(Request request) {
-  const MonotonicTime deadline = context_.world.clock.now() + context_.timeout;
   const bool idempotent = request.method == "GET" || request.method == "PUT";
-  for (bool first = true;; first = false) {
+  for (Wait wait(context_);;) {
     auto reply = co_await send(request);
     const bool transient = !reply && (reply.error() == ErrorCode::unavailable ||
                                       (idempotent && reply.error() == ErrorCode::closed));
-    if (!transient || context_.world.clock.now() > deadline) co_return reply;
-    if (first) context_.progress(reply.error().message + "; retrying");
-    CO_TRY(co_await context_.pause());
+    if (!transient) co_return reply;
+    wait.report(reply.error().message + "; retrying");
+    CO_TRY(co_await wait.or_fail(std::unexpected(reply.error())));
   }
+}
+
+Task<Result<Bytes>> call_volume(Context* context, Board board, std::string method,
+                                std::string volume, std::string action) {
+  const auto api = CO_TRY(VolumeApi::open(*context, board));
+  auto reply = co_await api->send_with_retries(
+      {std::move(method), std::format("/{}/{}", http::percent_encode(volume), action)});
+  co_await api->close();
+  co_return reply;
 }
 
 Task<Result<VolumeListing>> list_volumes(Context* context, const Cluster* cluster) {
@@ -66,67 +74,57 @@ Task<Result<VolumeListing>> list_volumes(Context* context, const Cluster* cluste
 Task<Result<Board>> find_promotable_board(Context* context, const Cluster* cluster, Volume volume) {
   for (const Volume::Copy& copy : stale_copies(volume, *cluster)) {
     const Board board = CO_TRY(cluster->find(copy.board));
-    const auto api = CO_TRY(VolumeApi::open(*context, board));
-    const auto checked = co_await api->send_with_retries(
-        {"GET", "/" + http::percent_encode(volume.name) + "/promote"});
-    co_await api->close();
-    // Release 0.2.0 does not know that request, and promotes only a replica.
-    if (checked || (checked.error() == ErrorCode::not_found && !copy.primary)) co_return board;
+    const auto checked = co_await call_volume(context, board, "GET", volume.name, "promote");
+    // Release 0.2.0 has no jobs either. It does not know that request, and promotes only a replica.
+    if (checked || (!board.status.has(protocol::Capability::jobs) && !copy.primary &&
+                    checked.error() == ErrorCode::not_found))
+      co_return board;
     if (checked.error() != ErrorCode::conflict && checked.error() != ErrorCode::not_found)
       co_return std::unexpected(checked.error());
   }
-  co_return refuse(
-      {.reason = std::format(
-           "No board that answers has a complete older copy of {}. Restore it from a backup.",
-           volume.claim)},
-      "no board that answers has a complete stale copy of {0}; use `tripod volume restore {0} "
-      "FILE`",
-      volume.claim);
+  co_return refuse({.remedies = {remedy::restore_volume(volume.claim)}},
+                   "no board that answers has a complete stale copy of {}", volume.claim);
 }
 
 Task<Result<>> check_spare_copies(Context* context, Cluster cluster, std::string board,
                                   Overrides overrides) {
   if (overrides.may_stop_sole_copy()) co_return Result<>{};
-  const MonotonicTime start = context->world.clock.now();
+  const Wait assignment(*context, replica_assignment_timeout);
   SoleCopies sole;
-  for (bool first = true;; first = false) {
+  for (Wait wait(*context);;) {
     // If the boards stop answering, what they last reported still holds.
     if (const json::Value list = reported_volumes(cluster); !list.is_null())
       sole = sole_copies(parse_volumes(list), cluster, board);
-    const Duration waited = context->world.clock.now() - start;
-    if (sole.claims.empty() || !cluster.find(board) || waited > context->timeout ||
-        (!(sole.resyncing && cluster.has_quorum()) && waited > replica_assignment_timeout)) {
+    if (sole.claims.empty() || !cluster.find(board) ||
+        (!(sole.resyncing && cluster.has_quorum()) && assignment.is_over()))
       co_return sole.check(board);
-    }
-    if (first)
-      context->progress(std::format("{}: waiting for a second current copy of {}", board,
-                                    join(sole.claims, ", ")));
-    CO_TRY(co_await context->pause());
+    wait.report(
+        std::format("{}: waiting for a second current copy of {}", board, join(sole.claims, ", ")));
+    CO_TRY(co_await wait.or_fail(std::unexpected(sole.check(board).error())));
     cluster = co_await survey(context, Browse::if_missing);
   }
 }
 
 Task<Result<>> check_spare_copies(Session session, std::string board) {
   const std::string path(volumes_path);
-  http::Response answer = CO_TRY(co_await call_api(session, "GET", path, {}));
-  if (answer.head.status == 404 || answer.head.status >= 429) {
+  auto list = co_await session.client().get_raw(path);
+  if (!list && list.error().no_answer()) CO_TRY(list);
+  const auto is_unavailable = [&] { return !list && list.error().code >= 429; };
+  if (is_unavailable() || (!list && list.error().is_not_found())) {
     const auto servers = co_await async::with_timeout(
         session.caller.world.clock, std::chrono::seconds(5), published_servers(session));
     for (const os::Address& server : servers.value_or(std::vector<os::Address>())) {
       session.server = {true, server.ip, server.port};
-      auto other = co_await call_api(session, "GET", path, {});
-      if (other && other->head.status != 404) answer = std::move(*other);
-      if (check_status(answer)) break;
+      auto other = co_await session.client().get_raw(path);
+      if (other || (!other.error().no_answer() && !other.error().is_not_found()))
+        list = std::move(other);
+      if (list) break;
     }
   }
-  const auto list = document_of(answer);
-  if (!list && answer.head.status >= 429)
-    co_return refuse(
-        {.reason = std::format("The volumes cannot be listed, so {} may have the only copy of one.",
-                               board),
-         .override_flag = "force"},
-        "the volumes cannot be listed: {}; --force goes on without checking them",
-        list.error().message);
+  if (is_unavailable())
+    co_return refuse({.override_flag = "force"},
+                     "the volumes cannot be listed, so {} may have the only copy of one: {}", board,
+                     list.error().message);
   co_return sole_copies(parse_volumes(list.value_or(json::Value())), {}, board).check(board);
 }
 

@@ -32,6 +32,10 @@ class VolumeApi {
   Connection connection_;
 };
 
+/// send_with_retries() on a connection of its own. `action` follows the volume's name in the path.
+Task<Result<Bytes>> call_volume(Context* context, Board board, std::string method,
+                                std::string volume, std::string action);
+
 struct VolumeListing {
   Volumes volumes;
   std::vector<Board> supported;  // the boards that can hold copies

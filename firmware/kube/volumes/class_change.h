@@ -38,8 +38,8 @@ inline bool is_rebinding(const json::Value& claim, const json::Value& old) {
 /// Lets its pods start. A change that is under way thereby fails, for that reason.
 inline void release(json::Value& claim, std::string_view failure) {
   if (!pending_volume(claim).empty()) set_annotation(claim, failure_annotation, failure);
-  for (const std::string_view name : {target_annotation, held_until_annotation})
-    json::erase(claim, {"metadata", "annotations", name});
+  json::erase(claim, {"metadata", "annotations", target_annotation});
+  release_claim_hold(claim);
 }
 
 /// The claim is bound to another volume, whatever this one's claimRef says.

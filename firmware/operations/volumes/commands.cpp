@@ -9,6 +9,7 @@
 #include "firmware/backup/targets/target_access.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/volumes/claim_pause.h"
+#include "firmware/claims/volumes/volume_plans.h"
 #include "firmware/operations/operations.h"
 
 namespace tripod::operations {
@@ -27,7 +28,7 @@ Command volume_list(Context* context, protocol::ListVolumes) {
   const Cluster cluster = CO_TRY(co_await observe_cluster(context));
   json::Value list = observed_volumes(cluster);
   if (list.is_null() && !cluster.has_quorum())
-    co_return refuse("no board reports volumes; see `tripod status`");
+    co_return refuse({.remedies = {remedy::show_status()}}, "no board reports volumes");
   if (list.is_null()) list = json::Object{{"volumes", json::Array()}};
   const Volumes volumes = parse_volumes(list);
   std::string notes;
@@ -45,7 +46,9 @@ Command volume_list(Context* context, protocol::ListVolumes) {
 }
 
 Command volume_restore(Context* context, protocol::RestoreVolume request) {
-  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  const Cluster cluster =
+      CO_TRY(co_await (request.dry_run ? find_cluster(context) : lock_cluster(context)));
+  if (request.dry_run) context->confirmed_id.clear();
   CO_TRY(co_await check_no_class_change(context, &cluster, request.claim));
   const std::string target = request.source.value_or("");
   if (CO_TRY(co_await means_repository(context, target, &cluster, &request.target)))
@@ -54,10 +57,7 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
   const Volume volume = CO_TRY(find_volume(listing.volumes, request.claim));
   if (request.if_lost && !volume.is_offline() && volume.state != "Recovering")
     co_return report_not_lost(volume.claim, volume.name, volume.primary());
-  if (request.if_lost) CO_TRY(check_lost(volume));
-  const ClaimPause pause(context, &cluster, volume.claim, request.stop_pods);
-  if (!pause.is_wanted()) CO_TRY(check_unmounted(volume));
-  const std::string stopped = CO_TRY(co_await pause.describe());
+  CO_TRY(check_restorable(volume, request));
   const BackupSource source =
       CO_TRY(co_await open_source(context, target, &cluster, &request.target, request.backup));
   BackupReader reader(context->world.storage, source.path, source.passphrase);
@@ -68,13 +68,17 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
   const bool is_same = std::ranges::contains(index, volume.name, &SavedVolume::name);
   const SavedVolume saved =
       CO_TRY(find_saved(index, request.from.value_or(is_same ? volume.name : volume.claim)));
-  if (saved.size_bytes > volume.size_bytes)
-    co_return refuse(
-        "the saved volume has {} bytes, and {} only {}; raise the claim's storage request",
-        saved.size_bytes, volume.claim, volume.size_bytes);
-  CO_TRY(co_await context->confirm_text(
-      std::format("This replaces all data of {} by those that {} had at {}.{}", volume.claim,
-                  saved.claim, describe_backup_time(*context, to_rfc3339(time)), stopped)));
+  const ClaimPause pause(context, cluster, volume.claim, request.stop_pods);
+  ClaimRestoreFacts facts{.claim = volume.claim,
+                          .holds_are_known = check_holds_are_known(cluster),
+                          .saved_claim = saved.claim,
+                          .time = to_rfc3339(time),
+                          .saved_bytes = saved.size_bytes,
+                          .volume = volume};
+  facts.pods = CO_TRY(co_await pause.list_pods());
+  const Plan plan = CO_TRY(plan_claim_restore(facts, request));
+  if (request.dry_run) co_return dry_run_output(plan);
+  CO_TRY(co_await context->confirm(plan));
   // While a large file was checked, the boards may have taken this command for dead.
   CO_TRY(co_await renew_lock(context));
   const std::string board =
@@ -85,26 +89,26 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
 
 Command volume_promote(Context* context, protocol::PromoteVolume request) {
   context->begin_step("Looking for a copy");
-  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  const Cluster cluster =
+      CO_TRY(co_await (request.dry_run ? find_cluster(context) : lock_cluster(context)));
+  if (request.dry_run) context->confirmed_id.clear();
   CO_TRY(cluster.api(*context));
   const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, request.claim));
-  if (!volume.is_offline())
-    co_return refuse({.field = "NAMESPACE/CLAIM"},
-                     "{} is {}; expected a volume that is Lost or Unavailable", volume.claim,
-                     volume.state);
   const Result<Board> board = co_await find_promotable_board(context, &cluster, volume);
-  if (!board) co_return std::unexpected(board.error());
-  CO_TRY(co_await context->confirm_text(std::format(
-      "The stale copy of {} on {} becomes the primary. The writes that it lacks are lost, even if "
-      "the other board returns.",
-      volume.claim, board->name)));
+  const Plan plan =
+      CO_TRY(plan_promotion(volume, board.transform([](const Board& each) { return each.name; })));
+  if (request.dry_run) co_return dry_run_output(plan);
+  CO_TRY(co_await context->confirm(plan));
   context->begin_step("Switching to the copy on " + board->name);
-  const auto api = CO_TRY(VolumeApi::open(*context, *board));
-  const auto promoted = co_await api->send_with_retries(
-      {"POST", "/" + http::percent_encode(volume.name) + "/promote"});
-  co_await api->close();
-  CO_TRY(promoted);
+  CO_TRY(co_await call_volume(context, *board, "POST", volume.name, "promote"));
+  for (Wait wait(*context);;) {
+    const VolumeListing now = (co_await list_volumes(context, &cluster)).value_or(VolumeListing());
+    if (const auto seen = find_volume(now.volumes, volume.name); seen && !seen->is_offline()) break;
+    CO_TRY(co_await wait.or_fail(refuse({.remedies = {remedy::list_volumes()}},
+                                        "{} has promoted its copy, but {} is not available yet",
+                                        board->name, volume.claim)));
+  }
   co_return Output{
       std::format("{} has its primary on {}\n", volume.claim, board->name),
       json::Object{{"claim", volume.claim}, {"name", volume.name}, {"board", board->name}}};

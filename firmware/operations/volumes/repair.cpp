@@ -2,6 +2,7 @@
 
 #include "firmware/backup/backup_file.h"
 #include "firmware/claims/volumes/volume_api.h"
+#include "firmware/claims/volumes/volume_plans.h"
 #include "firmware/operations/operations.h"
 
 namespace tripod::operations {
@@ -9,22 +10,16 @@ namespace {
 
 Task<Result<json::Value>> ask_about_repair(Context* context, Board board, std::string method,
                                            std::string volume) {
-  const auto api = CO_TRY(VolumeApi::open(*context, board));
-  const auto reply = co_await api->send_with_retries(
-      {std::move(method), "/" + http::percent_encode(volume) + "/repair"});
-  co_await api->close();
+  const auto reply = co_await call_volume(context, board, method, volume, "repair");
   co_return reply.and_then([](const Bytes& text) { return json::parse(text); });
 }
 
 /// Returns what e2fsck has printed. Fails with `conflict` only if nothing was changed.
-Task<Result<std::string>> run_repair(Context* context, Board board, Volume volume,
-                                     std::string undo) {
+Task<Result<std::string>> run_repair(Context* context, Board board, Volume volume) {
   json::Value repair = CO_TRY(co_await ask_about_repair(context, board, "POST", volume.name));
-  context->progress(std::format(
-      "{}: checking its file system on {}. That goes on if this command is interrupted. {}",
-      volume.claim, board.name, undo));
-  while (text_at(repair, "state") == "running") {
-    CO_TRY(co_await context->pause());
+  context->progress(std::format("{}: checking its file system on {}", volume.claim, board.name));
+  for (Wait wait(*context); text_at(repair, "state") == "running"; wait.restart()) {
+    CO_TRY(co_await wait.next());
     auto polled = co_await ask_about_repair(context, board, "GET", volume.name);
     if (!polled) co_return fail(ErrorCode::unavailable, polled.error().message);
     repair = std::move(*polled);
@@ -37,25 +32,24 @@ Task<Result<std::string>> run_repair(Context* context, Board board, Volume volum
                  std::format("the server of {} has restarted meanwhile", board.name));
 }
 
-/// Fails unless the volume's primary could begin a repair now.
-Task<Result<Board>> find_repairing_board(Context* context, const Cluster* cluster, Volume volume) {
-  if (volume.is_offline() || !volume.has_data())
-    co_return refuse({.field = "NAMESPACE/CLAIM",
-                      .reason = std::format("{} is {}, so it cannot be repaired now.", volume.claim,
-                                            volume.state)},
-                     "{} is {}; see `tripod status`", volume.claim, volume.state);
+Task<Result<bool>> is_being_repaired(Context* context, const Cluster* cluster, Volume volume) {
+  if (volume.is_offline() || !volume.has_data()) co_return false;
   const Board board = CO_TRY(cluster->find(volume.primary()));
   const auto known = co_await ask_about_repair(context, board, "GET", volume.name);
   if (!known && known.error() == ErrorCode::not_found)
-    co_return refuse("{} runs a release that cannot repair volumes; update it first", board.name);
-  if (!known) co_return std::unexpected(known.error());
-  if (text_at(*known, "state") == "running")
-    co_return refuse({.field = "NAMESPACE/CLAIM",
-                      .reason = std::format("{} is being repaired already.", volume.claim)},
-                     "{} is being repaired; `tripod volume list` shows that until it has ended",
-                     volume.claim);
-  CO_TRY(check_unmounted(volume));
-  co_return board;
+    co_return refuse({.remedies = {remedy::update()}},
+                     "{} runs a release that cannot repair volumes; update it first", board.name);
+  co_return text_at(CO_TRY(known), "state") == "running";
+}
+
+Remedy undo_repair(const Context& context, const std::string& claim, const std::string& file) {
+  // A file on a board has to be downloaded first.
+  Remedy restore =
+      context.checkpoint.is_on_board()
+          ? remedy::advice("download the backup, and restore the volume from it")
+          : remedy::ready_to_run(protocol::RestoreVolume{.claim = claim, .source = file},
+                                 "restore " + claim);
+  return std::move(restore).after("to go back to its state before, without later writes");
 }
 
 /// The file is read back, because it is all that is left of the old state.
@@ -77,48 +71,51 @@ Command volume_repair(Context* context, protocol::RepairVolume request) {
   const std::string file = request.file;
   const std::string passphrase =
       CO_TRY(read_passphrase(context->world, request.passphrase_file.value_or("")));
-  const Cluster cluster = CO_TRY(co_await lock_cluster(context));
+  const Cluster cluster =
+      CO_TRY(co_await (request.dry_run ? find_cluster(context) : lock_cluster(context)));
+  if (request.dry_run) context->confirmed_id.clear();
   CO_TRY(cluster.api(*context));
   const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, request.claim));
   CO_TRY(check_backup_name(*context, file, request.passphrase_file));
   // It may be a good backup, or the state before an earlier attempt.
   if (context->world.storage.exists(file))
-    co_return refuse({.reason = "An interrupted repair has saved this volume. Download that "
-                                "backup, and repair it again."},
-                     "{} exists; expected a new file for the volume's present state", file);
-  const Board board = CO_TRY(co_await find_repairing_board(context, &cluster, volume));
-  CO_TRY(co_await context->confirm_text(std::format(
-      "This saves {} as it is to {}, and then repairs its file system. That may remove damaged "
-      "files.",
-      volume.claim, context->words(file, "a backup for you to download"))));
+    co_return refuse({.field = "FILE"},
+                     "the backup's file exists, and may be from an interrupted repair; expected a "
+                     "new file for the volume's present state");
+  const bool is_running = CO_TRY(co_await is_being_repaired(context, &cluster, volume));
+  const Plan plan = CO_TRY(plan_repair(volume, is_running));
+  if (request.dry_run) co_return dry_run_output(plan);
+  CO_TRY(co_await context->confirm(plan));
+  const Board board = CO_TRY(cluster.find(volume.primary()));
   if (const auto saved = co_await save_and_check(context, &cluster, volume, file, passphrase);
       !saved)
     co_return wrap("nothing was changed, because the volume could not be saved", saved.error());
   if (passphrase.empty())
-    context->note(file + " is not encrypted: it also has all keys and Secrets",
-                  "The backup is not encrypted, and also has all keys and Secrets.");
-  const std::string undo = context->words(
-      std::format(
-          "To go back to its state before, without later writes: tripod volume restore {} {}",
-          volume.claim, file),
-      "To go back to its state before, download the backup and restore the volume from it.");
+    context->warn("the backup is not encrypted: it also has all keys and Secrets");
+  const Remedy undo = undo_repair(*context, volume.claim, file);
   context->begin_step("Repairing " + volume.claim);
-  const Result<std::string> report = co_await run_repair(context, board, volume, undo);
+  context->begin_work("repair",
+                      {std::format("{} goes on with the repair of {}, because a file system "
+                                   "that is half repaired may be worse than before",
+                                   board.name, volume.claim),
+                       {},
+                       {undo}});
+  const Result<std::string> report = co_await run_repair(context, board, volume);
+  if (!(co_await async::current_scope()).cancelled()) context->end_work("repair");
   if (!report && report.error() == ErrorCode::conflict)
     co_return wrap("nothing was changed", report.error());
   if (!report)
-    co_return refuse({.reason = std::format("{} is not repaired. The log has the reason. {}",
-                                            volume.claim, undo)},
-                     "{} is not repaired: {}\n{}", volume.claim, report.error().message, undo);
-  if (context->console.is_page()) context->progress(*report);
-  co_return Output{
-      std::format("{}{} has no errors now.\n{}\n", context->words(*report, ""), volume.claim, undo),
-      json::Object{{"claim", volume.claim},
-                   {"name", volume.name},
-                   {"board", board.name},
-                   {"file", file},
-                   {"report", *report}}};
+    co_return refuse({.remedies = {undo}}, "{} is not repaired: {}", volume.claim,
+                     report.error().message);
+  co_return Output{std::format("{}{} has no errors now.\n", *report, volume.claim),
+                   json::Object{{"claim", volume.claim},
+                                {"name", volume.name},
+                                {"board", board.name},
+                                {"file", file},
+                                {"report", *report}},
+                   0,
+                   {undo}};
 }
 
 }  // namespace tripod::operations

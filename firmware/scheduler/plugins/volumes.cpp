@@ -272,7 +272,7 @@ std::string missing_claims(const Volumes& stores, const PodInfo& pod) {
     if (!claim) return std::format("persistentvolumeclaim \"{}\" not found", name);
     if (kube::is_deleting(*claim))
       return std::format("persistentvolumeclaim \"{}\" is being deleted", name);
-    if (!kube::annotation(*claim, kube::held_until_annotation).empty())
+    if (kube::is_claim_held(*claim))
       return std::format("persistentvolumeclaim \"{}\" is held for a restore or a copy", name);
     if (!kube::annotation(*claim, kube::import_hold_key).empty() &&
         !pod.labels.get(kube::import_hold_key))

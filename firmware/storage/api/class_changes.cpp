@@ -57,7 +57,7 @@ Task<Result<>> ClassChanges::begin(std::string volume, std::string claim_key,
   const LocalFolder folder = CO_TRY(movable_folder(claim, old_volume));
   if (folder.board != context_.options.board)
     co_return fail(ErrorCode::invalid, "its folder is on " + folder.board);
-  if (!kube::annotation(claim, kube::held_until_annotation).empty())
+  if (kube::is_claim_held(claim))
     co_return fail(ErrorCode::conflict, "another operation is working on " + claim_key);
   const json::Value taken = CO_TRY(co_await read(kube::resources::volumes, volume));
   if (!taken.is_null() || changes_.contains(volume) || context_.records.get(volume).version != 0)
@@ -132,8 +132,7 @@ Task<Result<>> ClassChanges::advance(Change* change) {
 
 Task<Result<>> ClassChanges::renew_hold(Change* change) {
   os::Clock& clock = context_.world.clock;
-  kube::set_annotation(change->claim, kube::held_until_annotation,
-                       to_rfc3339(clock.wall_now() + kube::claim_hold_duration));
+  kube::hold_claim(change->claim, clock.wall_now());
   json::Value held = CO_TRY(co_await write(kube::resources::claims, change->claim));
   change->claim = std::move(held);
   change->renew_at = clock.now() + hold_renewal_period;
@@ -149,9 +148,7 @@ Task<Result<>> ClassChanges::list_pods(Change* change) {
   std::int64_t grace_seconds = 0;
   for (const json::Value& pod : json::items_of(*pods, "items")) {
     if (!kube::is_user_of_claim(pod, kube::name_of(change->claim))) continue;
-    if (!kube::may_delete_for_hold(pod))
-      co_return fail(ErrorCode::invalid,
-                     std::format("the pod {} might not start again", kube::name_of(pod)));
+    CO_TRY(kube::check_may_delete_for_hold(pod, kube::key_of(change->claim)));
     change->pods.emplace(kube::name_of(pod), kube::uid_of(pod));
     grace_seconds = std::max(
         grace_seconds, json::get_int(pod, "spec", "terminationGracePeriodSeconds").value_or(0));

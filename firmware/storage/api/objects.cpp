@@ -58,7 +58,7 @@ json::Value rebound_claim(json::Value claim, std::string_view volume, std::uint6
     if (!kube::annotation(claim, name).empty()) kube::set_annotation(claim, name, value);
   }
   kube::set_annotation(claim, kube::class_change::target_annotation, volume);
-  json::erase(claim, {"metadata", "annotations", kube::held_until_annotation});
+  kube::release_claim_hold(claim);
   return claim;
 }
 

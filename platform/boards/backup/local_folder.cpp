@@ -33,9 +33,11 @@ Result<bool> is_bound_anywhere(const std::string& path) {
   return false;
 }
 
-Result<> swap_in_folder(const std::string& staged, const std::string& path) {
+Result<> swap_in_folder(const std::string& staged, const std::string& path,
+                        const std::function<Result<>()>& last_check) {
   const Descriptor folder = TRY(open_file(staged, O_RDONLY | O_DIRECTORY));
   if (::syncfs(folder.get()) != 0) return os_failure("syncing " + staged);
+  if (last_check) TRY(last_check());
   const unsigned how = ::access(path.c_str(), F_OK) == 0 ? RENAME_EXCHANGE : RENAME_NOREPLACE;
   if (::renameat2(AT_FDCWD, staged.c_str(), AT_FDCWD, path.c_str(), how) != 0)
     return os_failure("replacing " + path);

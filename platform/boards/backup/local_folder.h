@@ -1,6 +1,7 @@
 #pragma once
 // The folder of a volume, as a backup reads it and a restore replaces it. Calls block.
 
+#include <functional>
 #include <string>
 
 #include "platform/base/result.h"
@@ -16,7 +17,9 @@ Result<> bind_for_reading(const std::string& folder, const std::string& point);
 Result<bool> is_bound_anywhere(const std::string& path);
 
 /// Puts the folder `staged` in the place of `path`, in one step that survives a power cut. If there
-/// was a folder, it is at `staged` afterwards.
-Result<> swap_in_folder(const std::string& staged, const std::string& path);
+/// was a folder, it is at `staged` afterwards. `last_check` runs between the sync, which may take
+/// long, and that step.
+Result<> swap_in_folder(const std::string& staged, const std::string& path,
+                        const std::function<Result<>()>& last_check = {});
 
 }  // namespace tripod::boards

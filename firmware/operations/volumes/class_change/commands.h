@@ -10,6 +10,7 @@ namespace tripod::operations {
 Command volume_replicate(Context* context, protocol::ReplicateVolume request);
 Command volume_remove_old(Context* context, protocol::RemoveOldVolume request);
 
+Remedy remove_old_data_remedy(const std::string& claim);
 /// The unfinished changes and the old data, under the keys "classChanges" and "oldData".
 Task<Result<json::Value>> list_class_changes(Context* context, Cluster cluster);
 /// Adds them to the output of `tripod volume list`.

@@ -5,6 +5,7 @@
 
 #include "firmware/admin/boards/lock.h"
 #include "firmware/claims/volumes/inventory.h"
+#include "firmware/claims/volumes/volume_plans.h"
 #include "firmware/kube/volumes/class_change.h"
 #include "firmware/operations/provisioning/steps.h"
 #include "firmware/operations/volumes/class_change/commands.h"
@@ -35,9 +36,9 @@ std::string warning_for(const protocol::OldData& old, const json::Value& volume,
 /// Unlike list_claims(), it asks one board only.
 Task<Result<ChangeListing>> read_claim_listing(Context* context, const Cluster* cluster) {
   const Session session = CO_TRY(cluster->api(*context));
-  const json::Value volumes = CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumes", {}));
-  const json::Value claims =
-      CO_TRY(co_await ask(session, "GET", "/api/v1/persistentvolumeclaims", {}));
+  const json::Value volumes =
+      CO_TRY(co_await list_as_document(session.client(), resources::volumes));
+  const json::Value claims = CO_TRY(co_await list_as_document(session.client(), resources::claims));
   ChangeListing listing{node::parse_claims(claims, volumes, {})};
   const auto all = json::items_of(volumes, "items");
   for (const protocol::OldData& old : listing.old_data)
@@ -56,90 +57,65 @@ json::Value class_changes_json(const ChangeListing& listing) {
                       {"oldData", std::move(kept)}};
 }
 
-Task<Result<json::Value>> restore_reclaim_policy(Session session, std::string name) {
-  const std::string path = "/api/v1/persistentvolumes/" + name;
-  json::Value volume = CO_TRY(co_await ask(session, "GET", path, {}));
+Result<> restore_reclaim_policy(json::Value& volume) {
   const std::string policy(kube::annotation(volume, storage::later_policy_annotation));
-  if (policy.empty() || text_at(volume, "status", "phase") != "Bound") co_return volume;
+  if (policy.empty() || text_at(volume, "status", "phase") != "Bound") return {};
   json::set(volume, {"spec", "persistentVolumeReclaimPolicy"}, json::Value(policy));
   json::erase(volume, {"metadata", "annotations", storage::later_policy_annotation});
-  co_return co_await ask(session, "PUT", path, std::move(volume));
+  return {};
 }
 
-/// Has its provisioner delete it. Succeeds once it is gone.
-Task<Result<json::Value>> reclaim_old_volume(Session session, std::string name) {
-  const std::string path = "/api/v1/persistentvolumes/" + name;
-  auto found = co_await ask(session, "GET", path, {});
-  if (!found && found.error() == ErrorCode::not_found) co_return json::Value();
-  json::Value volume = CO_TRY(std::move(found));
-  if (!kube::class_change::is_replaced(volume)) co_return refuse("{} is in use again", name);
-  // Once it has that policy, it may be gone before a write arrives.
-  if (text_at(volume, "spec", "persistentVolumeReclaimPolicy") != "Delete") {
-    json::set(volume, {"spec", "persistentVolumeReclaimPolicy"}, "Delete");
-    CO_TRY(co_await ask(session, "PUT", path, std::move(volume)));
+Result<> mark_for_deletion(json::Value& volume) {
+  if (!kube::class_change::is_replaced(volume))
+    return refuse("{} is in use again", kube::name_of(volume));
+  json::set(volume, {"spec", "persistentVolumeReclaimPolicy"}, "Delete");
+  return {};
+}
+
+/// Has its provisioner delete it, and waits until it is gone.
+Task<Result<>> reclaim_old_volume(Context* context, kube::Client client, std::string name) {
+  for (Wait wait(*context);;) {
+    const auto left =
+        co_await modify_object(client, resources::volumes, "", name, mark_for_deletion);
+    if (!left && left.error() == ErrorCode::not_found) co_return Result<>{};
+    CO_TRY(left);
+    CO_TRY(co_await wait.or_fail(refuse("{} is not deleted yet", name)));
   }
-  co_return refuse("{} is not deleted yet; its board goes on with that", name);
 }
 
-struct OldDataRemoval {
-  std::vector<protocol::OldData> data = {};
-  std::string successor = {};  // the claim's volume, if it was copied from some of them
-  std::string question = {};
-};
-
-/// Returns sentences for the question. The old data may be all that is left of a failed claim.
-Result<std::string> check_present_data(const Cluster& cluster, const InventoryEntry& entry) {
-  const Claim& claim = entry.claim;
-  const std::string state =
-      find_volume(parse_volumes(observed_volumes(cluster)), claim.volume).value_or(Volume()).state;
-  if (claim.kind != Claim::Kind::other &&
-      (entry.presence != Presence::present || state == "Damaged"))
-    return refuse("the present data of {} are not available, so its old data may still be needed",
-                  claim.claim);
-  return std::format(
-      "{}{}", state == "Degraded" ? " Its present volume has only one current copy." : "",
-      entry.last_good_backup().empty() ? " No backup of its present volume is known." : "");
-}
-
-Task<Result<OldDataRemoval>> plan_old_data_removal(Context* context, Cluster* cluster,
-                                                   std::string claim) {
+Task<Result<OldDataFacts>> observe_old_data(Context* context, Cluster* cluster, std::string claim) {
   const ChangeListing listing = CO_TRY(co_await read_claim_listing(context, cluster));
-  OldDataRemoval removal;
-  bool has_successor = false;
+  OldDataFacts facts{claim};
   for (const protocol::OldData& old : listing.old_data) {
     if (old.claim != claim) continue;
-    if (std::ranges::contains(cluster->boards, old.board, &Board::name))
-      CO_TRY(cluster->find(old.board));
-    const std::string& warning = listing.warnings.at(old.volume);
-    if (!warning.empty() && context->options.yes)
-      co_return refuse(
-          "{} has old data. {} To delete them anyway, leave out --yes and answer the question",
-          claim, warning);
-    has_successor = has_successor || warning.empty();
-    removal.question += std::format(
-        "{}This deletes the old data of {} on {}. {}", removal.data.empty() ? "" : "\n", claim,
-        old.board,
-        warning.empty() ? "Its present volume stays, and gets the old one's reclaim policy."
-                        : warning);
-    removal.data.push_back(old);
+    KeptData kept{old, listing.warnings.at(old.volume)};
+    if (std::ranges::contains(cluster->boards, old.board, &Board::name)) {
+      const Board board = CO_TRY(cluster->find(old.board));
+      if (!old.path.empty()) kept.bytes = co_await measure_folder(context, board, old.path);
+    }
+    facts.kept.push_back(std::move(kept));
   }
-  if (removal.data.empty())
-    co_return refuse({.field = "NAMESPACE/CLAIM"}, "no old data of {} are kept", claim);
   const Inventory inventory = CO_TRY(co_await take_inventory(context, cluster));
   for (const InventoryEntry& entry : inventory.entries) {
     if (entry.claim.claim != claim) continue;
-    removal.question += CO_TRY(check_present_data(*cluster, entry));
-    if (has_successor) removal.successor = entry.claim.volume;
+    facts.present = entry;
+    const Volumes volumes = parse_volumes(observed_volumes(*cluster));
+    facts.state = find_volume(volumes, entry.claim.volume).value_or(Volume()).state;
   }
-  co_return removal;
+  co_return facts;
 }
 
 /// Returns a line for the result.
 Task<Result<std::string>> remove_old_data(Context* context, const Cluster* cluster,
                                           protocol::OldData old) {
   const Session session = CO_TRY(cluster->api(*context));
-  CO_TRY(co_await retry(context, context->timeout,
-                        [&] { return reclaim_old_volume(session, old.volume); }));
+  context->begin_work(old.volume, {std::format("{} may go on deleting the old data of {}, which "
+                                               "cannot be undone",
+                                               old.board, old.claim),
+                                   {},
+                                   {remedy::list_volumes()}});
+  CO_TRY(co_await reclaim_old_volume(context, session.client(Retry::until_timeout), old.volume));
+  context->end_work(old.volume);
   if (old.path.empty())
     co_return std::format("The boards are deleting the old data of {}.\n", old.claim);
   const Result<Board> board = cluster->find(old.board);
@@ -151,11 +127,17 @@ Task<Result<std::string>> remove_old_data(Context* context, const Cluster* clust
   if (health::find_directory(left, old.path) == nullptr ||
       health::find_folder(left, old.path) != nullptr)
     co_return refuse(
+        {.remedies = {remedy::show_status()}},
         "{} may have kept the folder; the cluster's status then names how to remove it", old.board);
   co_return std::format("The old data of {} are deleted.\n", old.claim);
 }
 
 }  // namespace
+
+Remedy remove_old_data_remedy(const std::string& claim) {
+  return remedy::ready_to_run(protocol::RemoveOldVolume{.claim = claim}, "delete the old data")
+      .after("to delete the old data");
+}
 
 Task<Result<json::Value>> list_class_changes(Context* context, Cluster cluster) {
   co_return (co_await read_claim_listing(context, &cluster)).transform(class_changes_json);
@@ -173,9 +155,9 @@ Task<Result<>> add_class_changes(Context* context, const Cluster* cluster, Outpu
   }
   for (const protocol::OldData& old : listing.old_data) {
     const std::string& warning = listing.warnings.at(old.volume);
-    output->text += std::format(
-        "{}: {} keeps its old data in {}. {}\n", old.claim, old.board, old.volume,
-        warning.empty() ? "To delete them: tripod volume remove-old " + old.claim : warning);
+    output->text += std::format("{}: {} keeps its old data in {}.{}\n", old.claim, old.board,
+                                old.volume, warning.empty() ? "" : " " + warning);
+    if (warning.empty()) output->remedies.push_back(remove_old_data_remedy(old.claim));
   }
   co_return Result<>();
 }
@@ -186,34 +168,35 @@ Task<Result<>> check_no_class_change(Context* context, const Cluster* cluster, s
       named != listing.claims.end())
     claim = named->claim;
   for (const protocol::ClassChange& change : listing.class_changes) {
-    if (change.claim == claim && change.is_running)
-      co_return refuse({.field = "NAMESPACE/CLAIM"},
-                       "{} is changing its class; wait for that, or cancel it", claim);
+    if (change.claim == claim && change.is_running) co_return refuse_changing_class(claim);
   }
   co_return Result<>();
 }
 
 Command volume_remove_old(Context* context, protocol::RemoveOldVolume request) {
   context->begin_step("Looking for the old data");
-  Cluster cluster = CO_TRY(co_await lock_cluster(context));
-  const OldDataRemoval asked =
-      CO_TRY(co_await plan_old_data_removal(context, &cluster, request.claim));
-  CO_TRY(co_await context->confirm_text(asked.question));
+  Cluster cluster =
+      CO_TRY(co_await (request.dry_run ? find_cluster(context) : lock_cluster(context)));
+  if (request.dry_run) context->confirmed_id.clear();
+  OldDataFacts facts = CO_TRY(co_await observe_old_data(context, &cluster, request.claim));
+  const Plan plan = CO_TRY(plan_old_data_removal(facts, context->options.yes));
+  if (request.dry_run) co_return dry_run_output(plan);
+  CO_TRY(co_await context->confirm(plan));
   CO_TRY(co_await renew_lock(context));
   cluster = co_await survey(context, Browse::if_missing);
-  const OldDataRemoval removal =
-      CO_TRY(co_await plan_old_data_removal(context, &cluster, request.claim));
-  if (removal.question != asked.question)
+  facts = CO_TRY(co_await observe_old_data(context, &cluster, request.claim));
+  if (CO_TRY(plan_old_data_removal(facts, context->options.yes)).text() != plan.text())
     co_return refuse("{} has changed since the question; nothing was deleted", request.claim);
   context->begin_step("Deleting the old data");
   const Session session = CO_TRY(cluster.api(*context));
-  if (!removal.successor.empty())
-    CO_TRY(co_await retry(context, status_timeout,
-                          [&] { return restore_reclaim_policy(session, removal.successor); }));
+  // Without a warning, the present volume was copied from those data.
+  if (facts.present && std::ranges::contains(facts.kept, std::string(), &KeptData::warning))
+    CO_TRY(co_await modify_object(session.client(Retry::until_timeout), resources::volumes, "",
+                                  facts.present->claim.volume, restore_reclaim_policy));
   Output output{"", json::Object{{"claim", request.claim}}};
-  for (const protocol::OldData& old : removal.data) {
-    output.text += CO_TRY(co_await remove_old_data(context, &cluster, old));
-    json::ensure_array(output.json, {"removed"}).emplace_back(old.volume);
+  for (const KeptData& kept : facts.kept) {
+    output.text += CO_TRY(co_await remove_old_data(context, &cluster, kept.old));
+    json::ensure_array(output.json, {"removed"}).emplace_back(kept.old.volume);
   }
   co_return output;
 }

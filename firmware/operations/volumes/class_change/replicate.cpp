@@ -7,6 +7,7 @@
 #include "firmware/backup/namespaces/choose_backup.h"
 #include "firmware/claims/volumes/claim_pause.h"
 #include "firmware/claims/volumes/class_change_plan.h"
+#include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/health/survival.h"
 #include "firmware/kube/volumes/class_change.h"
@@ -16,7 +17,6 @@
 #include "firmware/operations/volumes/class_change/commands.h"
 #include "firmware/storage/api/objects.h"
 #include "platform/async/sync.h"
-#include "platform/base/human_size.h"
 #include "platform/base/text.h"
 #include "platform/boards/replication/layout.h"
 #include "platform/json/items.h"
@@ -29,6 +29,12 @@ namespace class_change = kube::class_change;
 /// For the boards to return after an interrupted change, and to delete its copy.
 constexpr std::chrono::seconds interruption_timeout{90};
 
+Result<> withdraw_change(json::Value& claim) {
+  if (!class_change::pending_volume(claim).empty()) class_change::release(claim, "");
+  json::erase(claim, {"metadata", "annotations", class_change::failure_annotation});
+  return {};
+}
+
 class Replication {
  public:
   Replication(Context* context, protocol::ReplicateVolume request)
@@ -38,27 +44,24 @@ class Replication {
 
  private:
   Command cancel();
-  Task<Result<json::Value>> withdraw();
   Command change();
   Task<Result<ClassChangePlan>> check();
   Task<Result<>> check_boards();
   Task<Result<>> start(std::string volume, std::uint64_t size_bytes);
   /// Until the claim no longer moves to that volume.
   Task<Result<>> follow(std::string volume);
+  void note_pending_change() const;
   /// Waits for the volume and the pods.
   Command finish();
   Task<Result<json::Value>> observe_result(bool expects_pods);
   Command report(std::string text, json::Value claim, json::Value boards);
 
-  /// Turns to another board if one fails, for at most the context's timeout.
-  Task<Result<json::Value>> get(std::string path);
+  /// Without a `name`, it lists. Turns to another board if one fails, for at most the context's
+  /// timeout.
+  Task<Result<json::Value>> get(kube::Resource resource, std::string name = {});
   Task<Result<>> read_claim();
   Task<Result<>> read_pods();
   Task<Result<json::Value>> read_volume();
-  std::string path_of(std::string_view resource, std::string_view group = "api") const {
-    return std::format("/{}/v1/namespaces/{}/{}", group, name_space_, resource);
-  }
-  std::string claim_path() const { return path_of("persistentvolumeclaims/" + name_); }
   std::string_view failure() const {
     return kube::annotation(facts_.claim, class_change::failure_annotation);
   }
@@ -66,32 +69,36 @@ class Replication {
 
   Context* context_;
   protocol::ReplicateVolume request_;
-  std::string name_space_;  // percent-encoded, as is the name
+  std::string name_space_;
   std::string name_;
   std::optional<std::uint64_t> size_bytes_;
   Cluster cluster_;
   ClassChangeFacts facts_;
 };
 
-Task<Result<json::Value>> Replication::get(std::string path) {
-  os::Clock& clock = context_->world.clock;
-  const MonotonicTime deadline = clock.now() + context_->timeout;
-  while (true) {
+Task<Result<json::Value>> get_or_list(kube::Client client, kube::Resource resource,
+                                      std::string name_space, std::string name) {
+  if (name.empty()) co_return co_await list_as_document(client, resource, name_space);
+  co_return co_await client.get(resource, name_space, name);
+}
+
+Task<Result<json::Value>> Replication::get(kube::Resource resource, std::string name) {
+  const std::string name_space = resource.namespaced ? name_space_ : "";
+  for (Wait wait(*context_);;) {
     Result<json::Value> answer = fail(ErrorCode::unavailable, "no board is ready");
     if (const Result<Session> session = cluster_.api(*context_))
-      answer = co_await async::with_timeout(clock, status_timeout, ask(*session, "GET", path, {}));
+      answer =
+          co_await async::with_timeout(context_->world.clock, status_timeout,
+                                       get_or_list(session->client(), resource, name_space, name));
     if (answer || answer.error() == ErrorCode::not_found || answer.error() == ErrorCode::invalid)
       co_return answer;
-    if (clock.now() > deadline)
-      co_return refuse("{}; the boards finish or undo a change that has begun by themselves",
-                       answer.error().message);
-    CO_TRY(co_await context_->pause());
+    CO_TRY(co_await wait.or_fail(refuse("{}", answer.error().message)));
     cluster_ = co_await survey(context_, Browse::if_missing);
   }
 }
 
 Task<Result<>> Replication::read_claim() {
-  auto claim = co_await get(claim_path());
+  auto claim = co_await get(resources::claims, name_);
   if (!claim && claim.error() == ErrorCode::not_found)
     co_return refuse({.field = "NAMESPACE/CLAIM"}, "there is no claim {}", request_.claim);
   facts_.claim = CO_TRY(std::move(claim));
@@ -99,7 +106,7 @@ Task<Result<>> Replication::read_claim() {
 }
 
 Task<Result<>> Replication::read_pods() {
-  const json::Value all = CO_TRY(co_await get(path_of("pods")));
+  const json::Value all = CO_TRY(co_await get(resources::pods));
   facts_.pods.clear();
   for (const json::Value& pod : json::items_of(all, "items")) {
     if (kube::is_user_of_claim(pod, kube::name_of(facts_.claim)) && !kube::is_deleting(pod))
@@ -114,7 +121,7 @@ Task<Result<json::Value>> Replication::read_volume() {
     co_return refuse({.field = "NAMESPACE/CLAIM"},
                      "{} has no volume yet, so there is nothing to copy; its events say why",
                      request_.claim);
-  co_return co_await get("/api/v1/persistentvolumes/" + http::percent_encode(name));
+  co_return co_await get(resources::volumes, std::string(name));
 }
 
 std::vector<std::string> Replication::pod_names() const {
@@ -128,12 +135,13 @@ Command Replication::run() {
   if (parts.size() != 2 || parts[0].empty() || parts[1].empty())
     co_return refuse({.field = "NAMESPACE/CLAIM"},
                      "expected a namespace and a claim, for example shop/db");
-  name_space_ = http::percent_encode(parts[0]);
-  name_ = http::percent_encode(parts[1]);
+  name_space_ = parts[0];
+  name_ = parts[1];
   if (request_.cancel) co_return co_await cancel();
   if (request_.size) size_bytes_ = CO_TRY(parse_volume_size(*request_.size));
   context_->begin_step("Checking " + request_.claim);
   cluster_ = CO_TRY(co_await (request_.dry_run ? find_cluster(context_) : lock_cluster(context_)));
+  if (request_.dry_run) context_->confirmed_id.clear();
   CO_TRY(cluster_.api(*context_));
   CO_TRY(co_await read_claim());
   if (const std::string pending(class_change::pending_volume(facts_.claim)); !pending.empty()) {
@@ -158,27 +166,19 @@ Command Replication::run() {
 /// It takes no lock, because the command that watches the change holds that.
 Command Replication::cancel() {
   if (request_.size || request_.dry_run)
-    co_return refuse(
-        {.field = "cancel", .reason = "Cancelling takes neither a size nor a dry run."},
-        "--cancel goes with neither --size nor --dry-run");
+    co_return refuse({.field = "cancel"}, "cancelling takes neither a size nor a dry run");
   context_->begin_step("Cancelling the change of " + request_.claim);
   cluster_ = CO_TRY(co_await find_cluster(context_));
   CO_TRY(co_await read_claim());
-  CO_TRY(co_await retry(context_, status_timeout, [this] { return withdraw(); }));
+  const Session session = CO_TRY(cluster_.api(*context_));
+  facts_.claim =
+      CO_TRY(co_await modify_object(session.client(Retry::until_timeout), resources::claims,
+                                    name_space_, name_, withdraw_change));
   const json::Value volume = CO_TRY(co_await read_volume());
   if (!kube::replicated::volume_of(volume).empty())
     co_return refuse("{} is already replicated", request_.claim);
   co_return Output{std::format("{} keeps its class and its data.\n", request_.claim),
                    json::Object{{"claim", request_.claim}}};
-}
-
-Task<Result<json::Value>> Replication::withdraw() {
-  CO_TRY(co_await read_claim());
-  json::Value claim = facts_.claim;
-  if (!class_change::pending_volume(claim).empty()) class_change::release(claim, "");
-  json::erase(claim, {"metadata", "annotations", class_change::failure_annotation});
-  const Session session = CO_TRY(cluster_.api(*context_));
-  co_return co_await ask(session, "PUT", claim_path(), std::move(claim));
 }
 
 Task<Result<>> Replication::check_boards() {
@@ -189,7 +189,7 @@ Task<Result<>> Replication::check_boards() {
         "restore it into a new claim of the class replicated",
         facts_.board);
   CO_TRY(check_holds_are_known(cluster_));
-  const json::Value nodes = CO_TRY(co_await get("/api/v1/nodes"));
+  const json::Value nodes = CO_TRY(co_await get(resources::nodes));
   facts_.nodes.clear();
   std::ranges::copy(json::items_of(nodes, "items"), std::back_inserter(facts_.nodes));
   const VolumeListing listing = CO_TRY(co_await list_volumes(context_, &cluster_));
@@ -214,8 +214,8 @@ Task<Result<>> Replication::check_boards() {
       co_return fail(ErrorCode::unavailable,
                      "the copy of an earlier attempt is still being deleted");
   }
-  const json::Value storage_class = CO_TRY(co_await get(
-      std::format("/apis/storage.k8s.io/v1/storageclasses/{}", storage::replicated_class)));
+  const json::Value storage_class =
+      CO_TRY(co_await get(resources::storage_classes, std::string(storage::replicated_class)));
   if (text_at(storage_class, "provisioner") != kube::replicated::driver)
     co_return refuse("the class replicated has another provisioner than tripod's");
   co_return Result<>();
@@ -227,20 +227,19 @@ Task<Result<ClassChangePlan>> Replication::check() {
   const json::Value volume = CO_TRY(co_await read_volume());
   const storage::LocalFolder folder =
       CO_TRY(explain({.field = "NAMESPACE/CLAIM"}, storage::movable_folder(facts_.claim, volume)));
-  for (const std::string_view mark : {kube::held_until_annotation, restoring_annotation}) {
-    if (!kube::annotation(facts_.claim, mark).empty())
-      co_return refuse("a restore of {} has not finished", request_.claim);
-  }
+  if (kube::is_claim_held(facts_.claim) ||
+      !kube::annotation(facts_.claim, restoring_annotation).empty())
+    co_return refuse("a restore of {} has not finished", request_.claim);
   facts_.board = folder.board;
   CO_TRY(co_await check_boards());
   const Board board = CO_TRY(cluster_.find(facts_.board));
-  const auto use = co_await call(
-      context_, board, "GET /v1/claim-folders/size?path=" + http::percent_encode(folder.path));
-  if (!use && use.error() == ErrorCode::not_found)
-    co_return refuse("{} has an older release; update it first", board.name);
-  CO_TRY(use);
-  facts_.used_bytes = static_cast<std::uint64_t>(json::get_int(*use, "bytes").value_or(0));
-  facts_.files = static_cast<std::uint64_t>(json::get_int(*use, "files").value_or(0));
+  if (!board.status.has(protocol::Capability::class_changes))
+    co_return refuse({.remedies = {remedy::update()}}, "{} has an older release; update it first",
+                     board.name);
+  const json::Value use = CO_TRY(co_await call(
+      context_, board, "GET /v1/claim-folders/size?path=" + http::percent_encode(folder.path)));
+  facts_.used_bytes = static_cast<std::uint64_t>(json::get_int(use, "bytes").value_or(0));
+  facts_.files = static_cast<std::uint64_t>(json::get_int(use, "files").value_or(0));
   CO_TRY(co_await read_pods());
   const apps::Snapshot snapshot = CO_TRY(co_await read_app_snapshot(context_, &cluster_));
   facts_.has_spare_vote = health::has_control_plane_without(snapshot.facts, facts_.board);
@@ -250,39 +249,37 @@ Task<Result<ClassChangePlan>> Replication::check() {
   CO_TRY(co_await read_claim());
   const Session session = CO_TRY(api_of(*context_, board));
   const auto admitted =
-      co_await ask(session, "PUT", claim_path() + "?dryRun=All",
-                   storage::rebound_claim(facts_.claim, "pvc-dry-run", plan.size_bytes));
+      co_await session.client()
+          .with({.dry_run = true})
+          .update(resources::claims,
+                  storage::rebound_claim(facts_.claim, "pvc-dry-run", plan.size_bytes));
   if (!admitted) co_return wrap("the cluster would refuse the changed claim", admitted.error());
   co_return plan;
 }
 
 Command Replication::change() {
-  os::Clock& clock = context_->world.clock;
-  const MonotonicTime deadline = clock.now() + std::min(context_->timeout, interruption_timeout);
+  Wait wait(*context_, std::min(context_->timeout, interruption_timeout));
   Result<ClassChangePlan> plan = co_await check();
-  while (!plan && plan.error() == ErrorCode::unavailable && !failure().empty() &&
-         clock.now() < deadline) {
-    CO_TRY(co_await context_->pause());
+  while (!plan && plan.error() == ErrorCode::unavailable && !failure().empty()) {
+    CO_TRY(co_await wait.or_fail(std::unexpected(plan.error())));
     plan = co_await check();
   }
   CO_TRY(plan);
   std::array<std::byte, 16> random{};
   context_->world.entropy.fill(random);
   const std::string volume = "pvc-" + apiserver::make_uuid(random);
-  std::string text = std::format(
-      "This copies {} ({}) to a replicated volume of {}, on {} and a second board. The old data "
-      "stay on {}.",
-      request_.claim, human_size(static_cast<std::int64_t>(facts_.used_bytes)),
-      volume_size_text(plan->size_bytes), facts_.board, facts_.board);
-  if (!facts_.pods.empty())
-    text += std::format("\nIts pods are stopped meanwhile: {}.", join(pod_names(), ", "));
-  for (const std::string& warning : plan->warnings) text += "\n" + warning;
   Output preview =
-      CO_TRY(co_await report(text, storage::rebound_claim(facts_.claim, volume, plan->size_bytes),
+      CO_TRY(co_await report("", storage::rebound_claim(facts_.claim, volume, plan->size_bytes),
                              json::Array{json::String(facts_.board)}));
-  if (request_.dry_run)
-    co_return Output{preview.text + "Nothing was changed.\n", std::move(preview.json)};
-  CO_TRY(co_await context_->confirm_text(std::string(trim(preview.text))));
+  if (const std::string_view advice = trim(preview.text); !advice.empty())
+    plan->plan.notes.emplace_back(advice);
+  if (request_.dry_run) {
+    const Output shown = dry_run_output(plan->plan);
+    preview.text = shown.text + "Nothing was changed.\n";
+    json::merge_missing(preview.json, shown.json);
+    co_return preview;
+  }
+  CO_TRY(co_await context_->confirm(plan->plan));
   CO_TRY(co_await renew_lock(context_));
   // The question may have been open for long.
   size_bytes_ = plan->size_bytes;
@@ -292,25 +289,39 @@ Command Replication::change() {
   co_return co_await finish();
 }
 
+void Replication::note_pending_change() const {
+  context_->begin_work(
+      request_.claim,
+      {std::format("the change of {} goes on, because the boards finish or undo it by themselves",
+                   request_.claim),
+       {},
+       {remedy::cancel_class_change(request_.claim).after("to end it")}});
+}
+
 Task<Result<>> Replication::start(std::string volume, std::uint64_t size_bytes) {
   const Board board = CO_TRY(cluster_.find(facts_.board));
   const auto api = CO_TRY(VolumeApi::open(*context_, board));
   const json::Value body = json::Object{{"claim", request_.claim}, {"sizeBytes", size_bytes}};
+  note_pending_change();
   // A second request must not use the same name.
   const auto begun =
       co_await api->send({"POST", "/" + volume + "/replicate", json::serialize(body)});
   co_await api->close();
   CO_TRY(co_await read_claim());
   if (class_change::pending_volume(facts_.claim) != volume &&
-      class_change::bound_volume(facts_.claim) != volume)
-    CO_TRY(begun);
+      class_change::bound_volume(facts_.claim) != volume && !begun) {
+    context_->end_work(request_.claim);
+    co_return std::unexpected(begun.error());
+  }
   context_->progress(board.name + " has begun, and goes on if this is interrupted");
   co_return Result<>();
 }
 
 Task<Result<>> Replication::follow(std::string volume) {
   context_->begin_step("Stopping the pods that use " + request_.claim);
-  for (bool copies = false; class_change::pending_volume(facts_.claim) == volume;) {
+  note_pending_change();
+  bool copies = false;
+  for (Wait wait(*context_); class_change::pending_volume(facts_.claim) == volume;) {
     if (!copies) {
       const auto listing = co_await list_volumes(context_, &cluster_);
       copies = listing && std::ranges::contains(listing->volumes, volume, &Volume::name);
@@ -319,9 +330,11 @@ Task<Result<>> Replication::follow(std::string volume) {
         context_->progress("copying and comparing the files");
       }
     }
-    CO_TRY(co_await context_->pause());
+    wait.restart();  // the board ends a change that makes no progress
+    CO_TRY(co_await wait.next());
     CO_TRY(co_await read_claim());
   }
+  context_->end_work(request_.claim);
   if (class_change::bound_volume(facts_.claim) == volume) co_return Result<>();
   co_return refuse("{} is not replicated, and its pods start again on the old data: {}",
                    request_.claim,
@@ -365,25 +378,28 @@ Command Replication::finish() {
   json::read_fields(*holders, names);
   std::string text = std::format("{} is replicated on {}.", request_.claim, join(names, " and "));
   if (facts_.pods.empty()) text += " No pod uses it now.";
+  std::vector<Remedy> remedies;
   const json::Value kept = CO_TRY(co_await list_class_changes(context_, cluster_));
   for (const json::Value& old : json::items_of(kept, "oldData")) {
     if (text_at(old, "claim") != request_.claim) continue;
     text += std::format(
         "\nMake a backup now, because earlier ones have its old class.\nIts old data stay on {} "
-        "until you {}.",
-        text_at(old, "board"),
-        context_->words(std::format("run `tripod volume remove-old {}`", request_.claim),
-                        "remove them"));
+        "until you remove them.",
+        text_at(old, "board"));
+    remedies = {remove_old_data_remedy(request_.claim)};
   }
-  co_return co_await report(std::move(text), facts_.claim, *holders);
+  Output output = CO_TRY(co_await report(std::move(text), facts_.claim, *holders));
+  output.remedies.insert(output.remedies.end(), remedies.begin(), remedies.end());
+  co_return output;
 }
 
 Command Replication::report(std::string text, json::Value claim, json::Value boards) {
-  const json::Value sets = CO_TRY(co_await get(path_of("statefulsets", "apis/apps")));
-  const json::Value classes = CO_TRY(co_await get("/apis/storage.k8s.io/v1/storageclasses"));
-  const std::vector<std::string> advice =
-      manifest_advice(claim, sets, classes, context_->console.is_page());
-  for (const std::string& sentence : advice) text += "\n" + printable(sentence);
+  const json::Value sets = CO_TRY(co_await get(resources::stateful_sets));
+  const json::Value classes = CO_TRY(co_await get(resources::storage_classes));
+  const ManifestAdvice advice = manifest_advice(claim, sets, classes);
+  for (const std::string& sentence : advice.sentences) text += "\n" + printable(sentence);
+  TextList all = advice.sentences;
+  for (const Remedy& each : advice.remedies) all.push_back(each.text());
   co_return Output{
       text + "\n",
       json::Object{{"claim", request_.claim},
@@ -391,7 +407,8 @@ Command Replication::report(std::string text, json::Value claim, json::Value boa
                    {"boards", std::move(boards)},
                    {"pods", json::write_fields(pod_names())},
                    {"dryRun", request_.dry_run},
-                   {"advice", json::write_fields(advice)}}};
+                   {"advice", json::write_fields(all)}},
+      0, advice.remedies};
 }
 
 }  // namespace

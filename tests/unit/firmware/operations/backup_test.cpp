@@ -72,7 +72,7 @@ TEST_F(BackupFileTest, gives_its_volumes_back_in_any_order) {
   }
   EXPECT_THAT(find_saved(*index, "a/broken").error().message, testing::EndsWith("I/O error"));
   EXPECT_THAT(find_saved(*index, "a/b").error().message, testing::EndsWith("has a/empty, a/large"));
-  EXPECT_THAT(check().error().message, testing::EndsWith("expected --passphrase-file"));
+  EXPECT_THAT(check().error().message, testing::EndsWith("expected its passphrase"));
 }
 
 TEST_F(BackupFileTest, is_refused_if_truncated_changed_or_short_of_a_piece) {

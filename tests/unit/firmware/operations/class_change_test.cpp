@@ -43,7 +43,7 @@ TEST_F(ClassChangePlanTest, its_own_board_and_one_other_need_room) {
   facts_.spare_bytes = {{"a", 1 << 30}, {"b", 0}, {"c", 100 << 20}};
   EXPECT_EQ(outcome(), "100Mi");
   facts_.spare_bytes["c"] = 99 << 20;
-  EXPECT_THAT(outcome(), HasSubstr("--size from 32Mi to 99Mi"));
+  EXPECT_THAT(outcome(), HasSubstr("choose a size from 32Mi to 99Mi"));
   facts_.spare_bytes["a"] = 0;
   EXPECT_THAT(outcome(), HasSubstr("does not fit on a, where volumes may take 0 MiB more; free"));
   facts_.spare_bytes = {{"a", 1 << 30}};
@@ -51,9 +51,9 @@ TEST_F(ClassChangePlanTest, its_own_board_and_one_other_need_room) {
 }
 
 TEST_F(ClassChangePlanTest, a_pod_must_be_able_to_return_and_should_be_able_to_fail_over) {
-  EXPECT_THAT(plan_class_change(facts_, {}).value().warnings, ElementsAre());
+  EXPECT_THAT(plan_class_change(facts_, {}).value().plan.notes, ElementsAre());
   json::set(facts_.pods[0], {"spec", "nodeSelector", "stick"}, "yes");
-  EXPECT_THAT(plan_class_change(facts_, {}).value().warnings,
+  EXPECT_THAT(plan_class_change(facts_, {}).value().plan.notes,
               ElementsAre(HasSubstr("will not fail over")));
   json::set(facts_.nodes[0], {"spec", "unschedulable"}, true);
   EXPECT_THAT(outcome(), HasSubstr("could not start again on a"));
@@ -62,7 +62,7 @@ TEST_F(ClassChangePlanTest, a_pod_must_be_able_to_return_and_should_be_able_to_f
 TEST_F(ClassChangePlanTest, flux_and_a_lack_of_votes_are_named_beforehand) {
   facts_.has_spare_vote = false;
   json::set(facts_.claim, {"metadata", "labels", "kustomize.toolkit.fluxcd.io/name"}, "apps");
-  EXPECT_THAT(plan_class_change(facts_, {}).value().warnings,
+  EXPECT_THAT(plan_class_change(facts_, {}).value().plan.notes,
               ElementsAre(HasSubstr("Kustomization apps first"), HasSubstr("witness")));
   json::set(facts_.claim, {"metadata", "annotations", "kustomize.toolkit.fluxcd.io/force"},
             "enabled");
@@ -115,8 +115,8 @@ TEST(ManifestAdvice, a_template_is_replicated_by_the_provisioner_of_its_class) {
                                  "spec":{"storageClassName":"longhorn"}}]}}]})");
     const json::Value classes = *json::parse(std::format(
         R"({{"items":[{{"metadata":{{"name":"longhorn"}},"provisioner":"{}"}}]}})", provisioner));
-    return manifest_advice(*json::parse(R"({"metadata":{"name":"data-db-0"}})"), sets, classes,
-                           false);
+    return manifest_advice(*json::parse(R"({"metadata":{"name":"data-db-0"}})"), sets, classes)
+        .sentences;
   };
   EXPECT_THAT(advice("replicated.tripod.dev"), testing::IsEmpty());
   EXPECT_THAT(advice("tripod.dev/local"), testing::Contains(HasSubstr("follow its template")));

@@ -68,13 +68,13 @@ TEST(VolumeImport, keeps_a_namespace_together_and_spreads_the_others) {
 
 TEST(VolumeImport, goes_to_the_board_of_its_pod) {
   const Volume volume{.claim = "shop/files"};
-  const auto pods = json::parse(R"({"items":[
+  auto pods = json::parse(R"({"items":[
     {"spec":{"nodeName":"c","volumes":[{"persistentVolumeClaim":{"claimName":"files"}}]}},
     {"spec":{"nodeName":"b","volumes":[{"persistentVolumeClaim":{"claimName":"db"}}]}},
     {"spec":{"nodeName":"a","volumes":[{"persistentVolumeClaim":{"claimName":"files"}}]},
      "status":{"phase":"Succeeded"}}]})");
   EXPECT_EQ(rank_for_import(cluster_without_c().boards, {volume_on("Healthy", "a", "b")}, volume,
-                            nodes_of_users(*pods, volume))[0]
+                            nodes_of_users(json::ensure_array(*pods, {"items"}), volume))[0]
                 .name,
             "c");
 }
