@@ -39,7 +39,9 @@ tripod_library(operations COLD
     setup/adopt.cpp
     setup/adoption_plan.cpp
     setup/restore.cpp
+    setup/restore_plan.cpp
     status/diagnostics.cpp
+    status/plans.cpp
     status/selftest.cpp
     status/selftest_findings.cpp
     status/status.cpp
@@ -54,6 +56,7 @@ tripod_library(operations COLD
     updates/signed_release.cpp
     updates/update.cpp
     updates/update_file.cpp
+    updates/update_plan.cpp
     updates/notes/findings.cpp
     updates/notes/notes.cpp
     updates/notes/preflight.cpp

@@ -5,16 +5,13 @@ namespace {
 
 Result<> check_restore_flags(protocol::Restore request) {
   if (!request.name_space) {
-    if (request.new_name)
-      return refuse({.field = "namespace", .reason = "Choose a namespace."},
-                    "--as: only with --namespace");
-    if (request.skip)
-      return refuse({.field = "namespace", .reason = "Choose a namespace."},
-                    "--skip: only with --namespace");
-    if (request.common.kubeconfig) return refuse("--kubeconfig: only with --namespace");
+    if (request.new_name) return refuse({.field = "as"}, "only for the restore of a namespace");
+    if (request.skip) return refuse({.field = "skip"}, "only for the restore of a namespace");
+    if (request.common.kubeconfig)
+      return refuse({.field = "kubeconfig"}, "only for the restore of a namespace");
     if (request.source.empty())
-      return refuse({.field = "FILE|TARGET", .reason = "Choose a backup."},
-                    "too few arguments; expected FILE|TARGET, or --namespace");
+      return refuse({.field = "FILE|TARGET"},
+                    "too few arguments; expected a backup, or a namespace");
     return {};
   }
   protocol::Restore honoured{.source = request.source,
@@ -24,16 +21,16 @@ Result<> check_restore_flags(protocol::Restore request) {
                              .new_name = request.new_name,
                              .skip = request.skip,
                              .target = request.target,
+                             .dry_run = request.dry_run,
                              .common = request.common};
   const protocol::RequestFields given = protocol::fields_of(request);
   const protocol::RequestFields taken = protocol::fields_of(honoured);
   for (std::size_t i = 0; i < given.size(); ++i) {
     if (given[i].texts() == taken[i].texts()) continue;
-    return refuse({.field = std::string(given[i].name),
-                   .reason = "This applies only to the restore of a whole cluster."},
-                  "{}: only for a whole cluster, and not with --namespace",
-                  given[i].is_argument() ? std::string(given[i].placeholder)
-                                         : std::format("--{}", given[i].name));
+    if (given[i].is_argument())
+      return refuse("settings are only for a whole cluster, and not for a namespace");
+    return refuse({.field = std::string(given[i].name)},
+                  "only for a whole cluster, and not for a namespace");
   }
   return {};
 }

@@ -155,7 +155,7 @@ def test_certificates_follow_the_addresses(t):
 
 def test_a_wrong_board_list_is_said_and_nothing_else(t):
     done = run([t.cluster.binary, "update", "status", "--boards", "foo", "--kubeconfig", t.cluster.admin_conf], check=False)
-    assert done.code == 1 and '--boards "foo": expected an IP address' in done.err and "CHECK" not in done.err, done
+    assert done.code == 1 and '--boards: "foo": expected an IP address' in done.err and "CHECK" not in done.err, done
 
 
 def test_the_status_of_an_update_cannot_be_forced(t):
@@ -180,7 +180,7 @@ def test_an_update_file_is_packed_of_what_can_be_one(t):
     (t.folder / "odd").write_bytes(b"x" * 1000)
     for change, said in (({"--version": "1.x"}, "expected X.Y.Z"), ({"--version": "1.2.3.4"}, "expected X.Y.Z"),
                          ({"--version": "-1.0.0"}, "expected X.Y.Z"), ({"--image": t.folder / "odd"}, "1000 bytes; expected the file system"),
-                         ({"--key": slot}, "expected update.key of `tripod init`")):
+                         ({"--key": slot}, "expected the cluster's update.key")):
         done = tripod(t, "update-file", "pack", *(word for pair in (good | change).items() for word in pair))
         assert done.code != 0 and said in done.err and not (t.folder / "packed.update").exists(), done
     done = tripod(t, "update-file", "pack")

@@ -89,7 +89,7 @@ def test_a_backup_without_tags_and_without_a_claim_is_listed(t: Any) -> None:
 def test_a_repository_that_is_gone_fails_the_test(t: Any) -> None:
     t.cleanups.enter_context(rest_mock.serving(f"{t.cluster.subnet}.1", rest_mock.Store()))
     begin_change(t.cluster.console, ["backup.retention=7"], {}, "test", "dry-run")
-    check_failure(t.cluster.console, "backup.target", "earlier backups are gone")
+    check_failure(t.cluster.console, "backup.target", "the repository is gone")
 
 
 def test_settings_while_boards_are_off(t: Any) -> None:

@@ -114,9 +114,9 @@ def test_alerts_are_tried_before_they_are_saved(t: Any) -> None:
                         "--test", "--dry-run", "-o", "json").json()["tested"]
     assert tested == ["alert", "heartbeat"] and receiver.heartbeats == [lab.address(1)] and len(receiver.alerts) == 1
     assert values_of(console, "alerts.webhook") == {}
-    lab.refused("--test: expected a setting of", "config", "set", "node.log-level=debug", "--test")
+    lab.refused("--test: there is nothing to test", "config", "set", "node.log-level=debug", "--test")
     console.begin("alerts test")
-    check_failure(console, None, "not set up")
+    check_failure(console, None, "has no webhook")
 
 
 def test_a_target_that_fails_is_not_saved(t: Any) -> None:
@@ -139,7 +139,7 @@ def test_a_target_that_fails_is_not_saved(t: Any) -> None:
     check_failure(console, "backup.s3-credentials-file", "may not list")
     (folder := lab.boards[0].root / "backups").mkdir()
     begin_change(console, ["backup.target=/backups"], {}, "test")
-    check_failure(console, "backup.target", "It works on board-1, but not on board-2.")
+    check_failure(console, "backup.target", "it works on board-1, but")
     for board in lab.boards[1:]:
         (board.root / "backups").mkdir()
     begin_change(console, ["backup.target=restic:/backups"], REST_FILES, "test", "dry-run")

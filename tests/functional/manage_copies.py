@@ -24,11 +24,11 @@ def test_a_copy_takes_nothing_from_its_original(t):
     lab.insert_blank(4, 5, 6)
     lab.wait_discovered(3)
     spares, shared = ",".join(map(lab.address, (4, 5, 6))), ("--virtual-ip", f"{lab.subnet}.11")
-    assert "expected another --virtual-ip" in restore_copy(lab, backup, check=False).err
-    assert "a copy needs a new --dir" in restore_copy(lab, backup, *shared, "--boards", spares, folder="home", check=False).err
+    assert "a copy needs another virtual IP" in restore_copy(lab, backup, check=False).err
+    assert "a copy needs a new one" in restore_copy(lab, backup, *shared, "--boards", spares, folder="home", check=False).err
     assert "unknown key" in restore_copy(lab, backup, *shared, "node.log-levl=debug", check=False).err
     assert "another machine has the address" in restore_copy(lab, backup, "--virtual-ip", lab.address(2), check=False).err
-    assert "A copy needs another --address" in restore_copy(lab, backup, *shared, "--address", f"{lab.address(1)}/24", check=False).err
+    assert "A copy needs other ones" in restore_copy(lab, backup, *shared, "--address", f"{lab.address(1)}/24", check=False).err
     assert not (lab.folder / "copy").exists() and len(lab.wait_discovered(3)) == 3
     assert "the original cluster runs" in restore_copy(lab, backup, *shared).err
     copy = operator_of_copy(lab)

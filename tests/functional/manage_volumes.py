@@ -126,7 +126,7 @@ def test_a_restore_imports_the_lost_volumes(t):
     mock.tripod("backup", file, *passphrase)
     restore, whole = ("restore", file, "--dir", lab.home, *passphrase, "--yes"), file.read_bytes()
     file.write_bytes(whole[:-MIB])
-    mock.refused("truncated; --no-volumes restores the rest", *restore)
+    mock.refused("truncated; the rest can be restored", *restore)
     mock.tripod(*restore, "--no-volumes", "--keys-only")
     assert not list(lab.boards[0].data.glob("etcd-replaced-*/raft.db"))
     file.write_bytes(whole)

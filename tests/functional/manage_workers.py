@@ -44,7 +44,7 @@ def test_adopt_proposes_workers_and_takes_a_witness(t):
     assert not lab.home.exists()
     with lab.background(*adopt, "--witness", lab.address(3), "--yes") as command:
         command.wait_for_line("the members start", lambda line: "waiting until it is ready" in line, lab.timeout)
-    lab.refused("has other roles", *adopt, "--workers", "0", "--yes")
+    lab.refused("given the boards other roles", *adopt, "--workers", "0", "--yes")
     assert "board-4 is not a card, and ignores board.ntp-servers." in lab.tripod(*adopt, "--yes").err
     assert roles(lab) == ROLES and "ROLE" in lab.tripod("status").out
     assert nodes(lab) == ["board-1", "board-2", "board-4"]

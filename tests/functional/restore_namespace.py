@@ -162,8 +162,8 @@ def test_what_cannot_be_honoured_is_refused(t):
     for flag in ("--keys-only", "--with=a", "--address=192.0.2.1/24", "--virtual-ip=192.0.2.9", "board.interface=eth1"):
         lab.refused("only for a whole cluster", "restore", lab.file, "--namespace=shop", flag)
     for flag in ("--as=b", "--skip=Job", "--kubeconfig=a"):
-        lab.refused("only with --namespace", "restore", lab.file, "--dir", lab.home, flag)
-    lab.refused("expected FILE|TARGET", "restore", "--dir", lab.home)
+        lab.refused("only for the restore of a namespace", "restore", lab.file, "--dir", lab.home, flag)
+    lab.refused("expected a backup", "restore", "--dir", lab.home)
     lab.refused("the name of one namespace", "restore", "--namespace=")
     lab.refused("has no namespace sho", "restore", lab.file, "--namespace=sho", "--dir", lab.home, env={"KUBECONFIG": ""})
     lab.refused("no such object", "restore", lab.file, "--namespace=shop", "--skip=Job/other")

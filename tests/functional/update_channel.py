@@ -53,7 +53,7 @@ def test_what_cannot_work_is_refused(t):
     lab.refused("expected a public key", "update", channel.url, "--key", channel.key)
     for hosts in ("192.168.1.*", "a.home;b.home", "a.home b.home"):
         lab.refused("a list with commas", "config", "set", f"outgoing.no-proxy={hosts}")
-    lab.refused("give it by --key", "update", channel.url)
+    lab.refused("--key: no board has named a release key", "update", channel.url)
     lab.refused("only for an update from a URL", "update", channel.folder, "--key", channel.key)
 
 

@@ -7,7 +7,6 @@
 #include "platform/boards/system/host.h"
 
 namespace tripod::management {
-namespace {
 
 bool is_removable(std::string_view path) {
   constexpr std::string_view removable[] = {
@@ -16,8 +15,6 @@ bool is_removable(std::string_view path) {
   return !path.contains('\0') &&
          std::ranges::any_of(removable, [&](auto prefix) { return path.starts_with(prefix); });
 }
-
-}  // namespace
 
 Result<json::Value> disk_usage(os::Storage& storage, const Layout& layout,
                                const std::string& path) {

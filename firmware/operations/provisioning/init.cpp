@@ -5,10 +5,12 @@
 #include <format>
 #include <optional>
 
+#include "firmware/admin/errors.h"
+#include "firmware/management/profile.h"
 #include "firmware/node/config/config.h"
+#include "firmware/node/config/plausible.h"
 #include "firmware/node/provisioning/certificates.h"
 #include "firmware/operations/provisioning/pki.h"
-#include "firmware/operations/provisioning/problems.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/network_plan.h"
 #include "platform/ini/schema.h"
@@ -221,20 +223,18 @@ Result<ClusterPlan> plan_of(const protocol::InitCluster& request) {
   const protocol::NetworkOptions& network = request.network;
   const std::int64_t count = request.boards.value_or(0);
   if (request.boards && (count < 1 || std::cmp_greater(count, members_max)))
-    return fail(ErrorCode::invalid,
-                std::format("--boards \"{}\": expected 1 to {}", count, members_max));
+    return refuse({.field = "boards"}, "\"{}\": expected 1 to {}", count, members_max);
   auto boards = plan_boards(join(request.addresses, ","), static_cast<std::size_t>(count));
-  if (!boards) return wrap("--address", boards.error());
+  if (!boards) return explain({.field = "address"}, boards.error());
   const std::int64_t signers = request.signers.value_or(std::ssize(*boards));
   if (signers > std::ssize(*boards)) {
-    return fail(ErrorCode::invalid,
-                std::format("--signers \"{}\": expected 0 to {}, how many boards hold the CA keys",
-                            signers, boards->size()));
+    return refuse({.field = "signers"},
+                  "\"{}\": expected 0 to {}, how many boards hold the CA keys", signers,
+                  boards->size());
   }
   if (request.witness && boards->size() < 3)
-    return refuse({.field = "witness",
-                   .reason = "A witness needs two members beside it, so three boards that vote."},
-                  "--witness: expected two members beside it, so three boards");
+    return refuse({.field = "witness"},
+                  "expected two members beside it, so three boards that vote");
   auto virtual_ip = plan_virtual_ip(network.virtual_ip.value_or(""), boards->front());
   return ClusterPlan{
       .boards = std::move(*boards),
@@ -358,23 +358,24 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index) {
 Result<> check_plan(const ClusterPlan& plan) {
   for (std::size_t i = 0; i < plan.boards.size(); ++i) {
     const std::string file = std::format("tripod.ini of {}", plan.boards[i].name);
-    Profile profile{.settings_file = file, .data_dir = management::data_folder};
+    management::Profile profile{.settings_file = file, .data_dir = management::data_folder};
     profile.settings = board_ini(plan, i);
-    TRY(checked_config(profile));
+    const node::Config config = TRY(profile.config());
+    TRY(node::find_implausible(config).result());
   }
   return {};
 }
 
 Result<ClusterPlan> plan_cluster(const protocol::InitCluster& request) {
   auto plan = TRY(plan_of(request));
-  TRY(check_plan(plan));
+  TRY(first_service_address(plan.service_cidr));
   return plan;
 }
 
 Result<std::string> init_cluster(os::World world, const protocol::InitCluster& request) {
-  if (request.dir.empty())
-    return fail(ErrorCode::invalid, "--dir: expected the folder to write to");
+  if (request.dir.empty()) return refuse({.field = "dir"}, "expected the folder to write to");
   const ClusterPlan plan = TRY(plan_cluster(request));
+  TRY(check_plan(plan));
   return write_cluster(world, request, plan);
 }
 

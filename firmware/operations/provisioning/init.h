@@ -68,7 +68,7 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index);
 /// Whether boards accept what board_ini() makes of it: what it was made of may be wrong.
 Result<> check_plan(const ClusterPlan& plan);
 
-/// What init_cluster() would write for this request, if boards accept it.
+/// What init_cluster() would write for this request. Its settings are not checked yet.
 Result<ClusterPlan> plan_cluster(const protocol::InitCluster& request);
 
 /// Writes --dir; keeps certificates that are there, so that it can be run again with more boards.

@@ -4,6 +4,7 @@
 #include <format>
 #include <vector>
 
+#include "firmware/admin/errors.h"
 #include "firmware/node/provisioning/certificates.h"
 #include "platform/ini/schema.h"
 #include "platform/os/text_file.h"
@@ -27,29 +28,13 @@ Result<std::vector<BoardName>> parse_boards(const protocol::TextList& items) {
     std::string ip = equals == std::string::npos ? "" : item.substr(equals + 1);
     std::string port_form = ip.contains(':') ? std::format("[{}]:1", ip) : ip + ":1";
     if (equals == 0 || !os::parse_address(port_form)) {
-      return fail(
-          ErrorCode::invalid,
-          std::format("--board \"{}\": expected name=IP, for example board-1=192.168.1.11", item));
+      return refuse({.field = "board"},
+                    "\"{}\": expected name=IP, for example board-1=192.168.1.11", item);
     }
     boards.push_back({item.substr(0, equals), ip});
   }
-  if (boards.empty()) return fail(ErrorCode::invalid, "--board: expected at least one name=IP");
+  if (boards.empty()) return refuse({.field = "board"}, "expected at least one name=IP");
   return boards;
-}
-
-/// "10.96.0.0/16" -> "10.96.0.1", the address of the service `kubernetes`.
-Result<std::string> first_service_address(std::string_view cidr) {
-  std::size_t slash = cidr.find('/');
-  std::string_view ip = cidr.substr(0, slash);
-  std::size_t dot = ip.rfind('.');
-  if (slash == std::string_view::npos || dot == std::string_view::npos || !ip.ends_with(".0") ||
-      !os::parse_address(std::format("{}:1", ip))) {
-    return fail(
-        ErrorCode::invalid,
-        std::format("--service-cidr \"{}\": expected an IPv4 range, for example 10.96.0.0/16",
-                    cidr));
-  }
-  return std::format("{}.1", ip.substr(0, dot));
 }
 
 /// Writes pairs below one folder, each only when it is not there yet, lacks a name, or is due.
@@ -192,6 +177,18 @@ std::vector<Wanted> wanted_of(node::Signer signer, const PkiPlan& plan,
 
 }  // namespace
 
+Result<std::string> first_service_address(std::string_view cidr) {
+  std::size_t slash = cidr.find('/');
+  std::string_view ip = cidr.substr(0, slash);
+  std::size_t dot = ip.rfind('.');
+  if (slash == std::string_view::npos || dot == std::string_view::npos || !ip.ends_with(".0") ||
+      !os::parse_address(std::format("{}:1", ip))) {
+    return refuse({.field = "service-cidr"},
+                  "\"{}\": expected an IPv4 range, for example 10.96.0.0/16", cidr);
+  }
+  return std::format("{}.1", ip.substr(0, dot));
+}
+
 Result<int> make_pki(os::World world, const PkiPlan& plan) {
   auto service_ip = TRY(first_service_address(plan.service_cidr));
   Folder folder(world, plan.folder, plan.lifetime);
@@ -216,12 +213,10 @@ Result<int> make_pki(os::World world, const PkiPlan& plan) {
 
 Result<std::string> pki_init(os::World world, const protocol::InitPki& request) {
   auto boards = TRY(parse_boards(request.boards));
-  if (request.dir.empty())
-    return fail(ErrorCode::invalid, "--dir: expected the folder to write to");
+  if (request.dir.empty()) return refuse({.field = "dir"}, "expected the folder to write to");
   const Milliseconds lifetime = request.lifetime.value_or(std::chrono::days(365));
   if (lifetime < std::chrono::seconds(10))
-    return fail(ErrorCode::invalid,
-                "--lifetime: expected a duration of at least 10s, for example 8760h");
+    return refuse({.field = "lifetime"}, "expected a duration of at least 10s, for example 8760h");
   PkiPlan plan{.folder = request.dir,
                .boards = std::move(boards),
                .service_cidr = request.service_cidr.value_or(std::string(default_service_cidr)),
@@ -257,8 +252,7 @@ Result<bool> make_update_key(os::World world, const std::string& folder) {
 }
 
 Result<std::string> pki_update_key(os::World world, const protocol::MakeUpdateKey& request) {
-  if (request.dir.empty())
-    return fail(ErrorCode::invalid, "--dir: expected the folder to write to");
+  if (request.dir.empty()) return refuse({.field = "dir"}, "expected the folder to write to");
   const std::string& folder = request.dir;
   auto made = make_update_key(world, folder);
   if (!made) return std::unexpected(made.error());

@@ -46,4 +46,7 @@ Result<bool> make_update_key(os::World world, const std::string& folder);
 /// `tripod pki update-key`.
 Result<std::string> pki_update_key(os::World world, const protocol::MakeUpdateKey& request);
 
+/// "10.96.0.0/16" -> "10.96.0.1", the address of the service `kubernetes`.
+Result<std::string> first_service_address(std::string_view cidr);
+
 }  // namespace tripod::operations

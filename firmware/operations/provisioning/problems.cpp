@@ -27,17 +27,23 @@ std::string only_changed_setting(const Change& change) {
 }
 
 /// For a refusal that is about the board's state, or that only the board can find.
-Explanation describe_other_refusal(const Change& change, const Error& error, Explanation known) {
+Error describe_other_refusal(const Change& change, const Error& error) {
   const std::string& board = change.board.label();
   if (error == ErrorCode::conflict)
     return {
-        .reason = std::format(
-            "Another change or an update is under way on {}. Try again when it has ended.", board)};
+        error.code,
+        std::format("another change or an update is under way on {}; try again when it has ended",
+                    board)};
   if (error == ErrorCode::no_space)
-    return {.reason = std::format("The disk of {} is full. Free some space first.", board)};
-  if (error == ErrorCode::invalid && known.field.empty())
-    known.field = only_changed_setting(change);
-  return known;
+    return explain({.remedies = {remedy::show_disk(board)}},
+                   {error.code, std::format("the disk of {} is full", board)})
+        .error();
+  if (error != ErrorCode::invalid || !details_of(error).field.empty()) return error;
+  return explain({.field = only_changed_setting(change)}, error).error();
+}
+
+std::string with_setting(std::string_view setting, std::string_view reason) {
+  return std::format("{}{}{}", setting, setting.empty() ? "" : ": ", reason);
 }
 
 bool is_server_name(std::string_view name) {
@@ -53,36 +59,46 @@ bool is_server_name(std::string_view name) {
 
 }  // namespace
 
-std::vector<Explanation> reasons_for_refusal(const Context& context, const Change& change,
-                                             const Error& error, Explanation known) {
+std::vector<Error> reasons_for_refusal(const Context& context, const Change& change,
+                                       const Error& error) {
   const auto find = [&](bool on_trial) {
     return management::find_change_problems(context.world, change.base, change.next,
                                             {change.data == "keep", on_trial});
   };
   const ini::Problems problems =
       error == ErrorCode::invalid ? find(change.on_trial) : ini::Problems();
-  if (!problems.any()) return {describe_other_refusal(change, error, std::move(known))};
+  if (!problems.any()) return {describe_other_refusal(change, error)};
+  const std::string only = only_changed_setting(change);
   if (problems.settings().empty()) {
-    return {
-        Explanation{only_changed_setting(change),
-                    change.next.config()
-                        ? "The board cannot use this certificate or key. Each certificate needs "
-                          "its own key, both in the PEM format."
-                        : std::format("The settings of {} cannot be read.", change.board.label())}};
+    if (!change.next.config())
+      return {refuse({.field = only}, "the settings cannot be read").error()};
+    return {refuse({.field = only},
+                   "the board cannot use this certificate or key; each certificate needs its own "
+                   "key, both in the PEM format")
+                .error()};
   }
-  std::vector<Explanation> reasons;
+  std::vector<Error> reasons;
   for (const auto& [setting, reason] : problems.settings()) {
     const bool needs_no_trial = setting == "board.data-disk" && !find(false).any();
-    reasons.push_back({setting.empty() ? only_changed_setting(change) : setting,
-                       as_sentence(reason), needs_no_trial ? "no-rollback" : ""});
+    reasons.push_back(refuse({.field = setting.empty() ? only : setting,
+                              .override_flag = needs_no_trial ? "no-rollback" : ""},
+                             "{}", reason)
+                          .error());
   }
   return reasons;
 }
 
 std::unexpected<Error> explain_refusal(const Context& context, const Change& change, Error error) {
-  if (!context.console.is_page()) return std::unexpected(std::move(error));
-  Explanation first = reasons_for_refusal(context, change, error).front();
-  return explain(std::move(first), std::move(error));
+  const std::vector<Error> reasons = reasons_for_refusal(context, change, error);
+  Error all = reasons.front();
+  if (all.message == error.message) return std::unexpected(std::move(all));
+  context.progress(error.message);
+  if (error != ErrorCode::invalid) return std::unexpected(std::move(all));
+  TextList lines;
+  for (const Error& each : reasons)
+    lines.push_back(with_setting(details_of(each).field, each.message));
+  all.message = std::format("{}: {}", change.board.label(), join(lines, "\n"));
+  return std::unexpected(std::move(all));
 }
 
 Result<node::Config> checked_config(const Profile& profile) {
@@ -90,28 +106,25 @@ Result<node::Config> checked_config(const Profile& profile) {
   const ini::Problems problems =
       config ? node::find_implausible(*config) : node::find_config_problems(profile.settings);
   if (config && !problems.any()) return config;
-  const Error error = config ? problems.error().error() : config.error();
   if (problems.settings().empty())
-    return fail_with({.reason = "A value has a quote that is not closed, or is too long."}, error);
+    return config ? problems.error() : std::unexpected(config.error());
   for (const ini::SettingProblem& problem : problems.settings()) {
     for (const auto& [setting, flag] : flags_by_setting) {
       if (problem.setting == setting)
-        return fail_with({std::string(flag), as_sentence(problem.reason)}, error);
+        return refuse({.field = std::string(flag)}, "{}", problem.reason);
     }
   }
   const ini::SettingProblem& first = problems.settings().front();
-  return fail_with({first.setting, as_sentence(first.reason)}, error);
+  return refuse({.field = first.setting}, "{}", with_setting(first.setting, first.reason));
 }
 
 Result<> check_server_names(const Context& context, const TextList& names) {
   for (const std::string& name : names) {
     if (is_server_name(name)) continue;
-    const std::string text = std::format(
-        "\"{}\" is no DNS name; expected one such as cluster.example.org, without https://, a port "
-        "or a path",
-        name);
-    if (context.console.is_page()) return refuse({"names", as_sentence(text)}, "{}", text);
-    context.warn("--names: " + text);
+    TRY(context.doubt(refuse({.field = "names"},
+                             "\"{}\" is no DNS name; expected one such as cluster.example.org, "
+                             "without https://, a port or a path",
+                             name)));
   }
   return {};
 }

@@ -20,6 +20,10 @@
 namespace tripod::operations {
 namespace {
 
+Remedy choose_other_boards() {
+  return remedy::advice("choose only the boards that answer");
+}
+
 /// Fails unless each board that is concerned answers.
 Result<std::vector<Board>> select_boards(Cluster cluster, const BoardSelection& selection) {
   if (!selection.names) {
@@ -30,13 +34,10 @@ Result<std::vector<Board>> select_boards(Cluster cluster, const BoardSelection& 
     if (!std::ranges::all_of(cluster.boards, is_unconcerned))
       std::erase_if(cluster.boards, is_unconcerned);
     auto all = cluster.all();
-    if (!all)
-      return refuse({.reason = "Not all boards answer."}, "{}; --board chooses boards",
-                    all.error().message);
+    if (!all) return explain({.remedies = {choose_other_boards()}}, all.error());
     return all;
   }
-  if (selection.names->empty())
-    return refuse({"board", "Choose a board."}, "--board: expected the name of a board");
+  if (selection.names->empty()) return refuse({.field = "board"}, "expected the name of a board");
   std::vector<Board> boards;
   for (const std::string& name : *selection.names) {
     Board board = TRY(explain({.field = "board"}, cluster.find(name)));
@@ -46,18 +47,14 @@ Result<std::vector<Board>> select_boards(Cluster cluster, const BoardSelection& 
   return boards;
 }
 
-Task<Result<std::vector<Change>>> draft_changes(Context* context, BoardSelection selection,
-                                                Task<Result<Cluster>> finding) {
-  Cluster cluster = CO_TRY(co_await std::move(finding));
-  co_return co_await draft_selected(context, std::move(cluster), std::move(selection));
-}
-
 Task<Result<Cluster>> cluster_to_change(Context* context, protocol::ChangeOptions options) {
   return options.dry_run ? find_cluster(context) : lock_cluster(context);
 }
 
-Task<Result<>> check_changes(Context* context, std::vector<Change>* changes,
-                             protocol::ChangeOptions options) {
+/// Returns the plan for those that change something.
+Task<Result<Plan>> check_changes(Context* context, const Cluster* cluster,
+                                 std::vector<Change>* changes, protocol::ChangeOptions options,
+                                 bool is_only_test = false) {
   if (options.dry_run) context->confirmed_id.clear();  // the owner's folder stays as it is, too
   for (Change& change : *changes) {
     change.on_trial = !options.no_rollback;
@@ -66,47 +63,48 @@ Task<Result<>> check_changes(Context* context, std::vector<Change>* changes,
     if (!keys.empty()) context->progress(change.board.label() + ": differs in " + join(keys, ", "));
   }
   CO_TRY(co_await check_cluster_settings(context, changes, options.overrides));
+  std::vector<Change> needed;
   for (const Change& change : *changes) {
-    const auto checked = co_await check_change(context, change);
-    if (!checked) co_return explain_refusal(*context, change, checked.error());
+    const auto is_needed = co_await check_change(context, change);
+    if (!is_needed) co_return explain_refusal(*context, change, is_needed.error());
+    if (*is_needed) needed.push_back(change);
   }
   co_await warn_of_consequences(context, changes);
-  co_return Result<>{};
+  if (needed.empty()) co_return Plan();
+  // The later boards may have a vote to spare once this one has its change.
+  if (!is_only_test)
+    CO_TRY(cluster->check_spare_vote(needed.front().board.name, options.overrides));
+  co_return plan_roll_out(*cluster, needed);
 }
 
-std::string describe_rollout(const Context& context, const std::vector<std::string>& names,
-                             bool dry_run) {
-  const std::string boards = join(names, ", ");
-  if (names.empty())
-    return context.words("nothing to change\n", "The boards have these settings already.");
-  if (dry_run)
-    return context.words("valid; would change " + boards + "\n",
-                         "The settings are valid. Nothing was changed.");
-  return context.words("changed " + boards + "\n", "The settings are saved on " + boards + ".");
+std::string describe_rollout(const std::vector<std::string>& names, bool dry_run) {
+  if (names.empty()) return "nothing to change\n";
+  return std::format("{} {}\n", dry_run ? "valid; would change" : "changed", join(names, ", "));
 }
 
-Command apply_checked(Context* context, std::vector<Change> changes,
+Command apply_checked(Context* context, Plan plan, std::vector<Change> changes,
                       protocol::ChangeOptions options) {
+  if (!plan.text().empty()) context->announce(plan);
   if (!options.dry_run) CO_TRY(co_await provide_local_ca(context, &changes));
   const auto names = CO_TRY(co_await roll_out(context, std::move(changes), options));
-  co_return Output{describe_rollout(*context, names, options.dry_run),
-                   json::Object{{"changed", json::Array(names.begin(), names.end())},
-                                {"dryRun", options.dry_run}}};
+  json::Object result{{"changed", json::Array(names.begin(), names.end())},
+                      {"dryRun", options.dry_run}};
+  if (options.dry_run) result["plan"] = json::write_fields(plan);
+  co_return Output{describe_rollout(names, options.dry_run), std::move(result)};
 }
 
-Command commit(Context* context, std::vector<Change> changes, protocol::ChangeOptions options) {
-  CO_TRY(co_await check_changes(context, &changes, options));
-  co_return co_await apply_checked(context, std::move(changes), options);
+Command commit(Context* context, Cluster cluster, std::vector<Change> changes,
+               protocol::ChangeOptions options) {
+  Plan plan = CO_TRY(co_await check_changes(context, &cluster, &changes, options));
+  co_return co_await apply_checked(context, std::move(plan), std::move(changes), options);
 }
 
 Result<> check_none_absent(const Context& context, const std::vector<Board>& absent,
-                           const protocol::SetConfig& request) {
-  if (absent.empty() || (request.test && request.change.dry_run)) return {};
-  if (!request.change.overrides.may_skip_absent_boards()) {
-    return refuse({.reason = describe_absent_boards(absent), .override_flag = "force"},
-                  "{} does not answer: {}; --board chooses boards", absent[0].label(),
-                  absent[0].error);
-  }
+                           Overrides overrides) {
+  if (absent.empty()) return {};
+  if (!overrides.may_skip_absent_boards())
+    return refuse({.override_flag = "force", .remedies = {choose_other_boards()}}, "{}",
+                  describe_absent_boards(absent));
   for (const Board& board : absent)
     context.warn(board.label() +
                  " does not answer, and keeps its settings; repeat this change when it is back");
@@ -125,11 +123,8 @@ void warn_of_repeated_settings(const Context& context, const TextList& assignmen
 
 Result<const ini::Setting*> find_setting(std::string_view name) {
   if (const ini::Setting* setting = node::find_setting(name)) return setting;
-  return refuse(
-      {lower(name), "There is no such setting."},
-      "\"{}\": no such setting; expected SECTION.KEY, for example node.log-level, and --board for "
-      "a board",
-      name);
+  return refuse({.field = lower(name)},
+                "\"{}\": no such setting; expected SECTION.KEY, for example node.log-level", name);
 }
 
 Result<std::string> value_of(const protocol::GetConfig& request, const Profile& profile) {
@@ -173,12 +168,12 @@ std::string describe_absent_boards(const std::vector<Board>& absent) {
   std::vector<std::string> names;
   std::ranges::transform(absent, std::back_inserter(names), &Board::label);
   return std::format(
-      "There is no answer from {}. If you go on, only the other boards get the change, and you "
-      "have to repeat it later.{}",
-      join(names, ", "),
+      "{} {} not answer. If you go on, only the other boards get the change, and you have to "
+      "repeat it later{}",
+      join(names, ", "), names.size() == 1 ? "does" : "do",
       std::ranges::all_of(absent, &Board::is_worker)
           ? ""
-          : " The cluster may pause for a moment while they restart.");
+          : ". The cluster may pause for a moment while they restart");
 }
 
 Task<Result<std::vector<Change>>> draft_selected(Context* context, Cluster cluster,
@@ -195,7 +190,8 @@ Task<Result<std::vector<Change>>> draft_selected(Context* context, Cluster clust
 Command config_get(Context* context, protocol::GetConfig request) {
   const BoardSelection selection{request.boards,
                                  !request.setting || is_for_workers(*request.setting)};
-  auto boards = CO_TRY(co_await draft_changes(context, selection, observe_cluster(context)));
+  const Cluster cluster = CO_TRY(co_await observe_cluster(context));
+  auto boards = CO_TRY(co_await draft_selected(context, cluster, selection));
   std::ranges::sort(boards, {}, [](const Change& each) { return each.board.name; });
   const bool whole_file = !request.setting || request.content;
   Output output{.json = json::Object()};
@@ -230,12 +226,15 @@ Command config_set(Context* context, protocol::SetConfig request) {
     if (!changed && !assignment.contains('='))
       CO_TRY(find_setting(assignment.substr(0, assignment.size() - 1)));
   }
-  CO_TRY(co_await check_changes(context, &changes, request.change));
-  CO_TRY(check_none_absent(*context, absent, request));
+  // A mere test needs no particular board, and restarts none.
+  const bool is_only_test = request.test && request.change.dry_run;
+  if (!is_only_test) CO_TRY(check_none_absent(*context, absent, request.change.overrides));
+  const Plan plan =
+      CO_TRY(co_await check_changes(context, &cluster, &changes, request.change, is_only_test));
   std::vector<Probe> passed;
   if (request.test)
     passed = CO_TRY(co_await run_probes(context, &cluster, &changes, request.settings));
-  Output output = CO_TRY(co_await apply_checked(context, std::move(changes), request.change));
+  Output output = CO_TRY(co_await apply_checked(context, plan, std::move(changes), request.change));
   output.text.insert(0, describe_passed(passed));
   if (request.test) json::set(output.json, {"tested"}, json::write_fields(passed));
   co_return output;
@@ -244,7 +243,8 @@ Command config_set(Context* context, protocol::SetConfig request) {
 Command config_edit(Context* context, protocol::EditConfig request) {
   const os::World& world = context->world;
   const std::string& name = request.board;
-  auto changes = CO_TRY(co_await draft_changes(context, {TextList{name}}, find_cluster(context)));
+  const Cluster cluster = CO_TRY(co_await find_cluster(context));
+  auto changes = CO_TRY(co_await draft_selected(context, cluster, {TextList{name}}));
   const std::string folder = world.board.environment("TMPDIR");
   const std::string file =
       std::format("{}/tripod-{:016x}.ini", folder.empty() ? "/tmp" : folder, world.entropy.next());
@@ -256,23 +256,24 @@ Command config_edit(Context* context, protocol::EditConfig request) {
     if (const auto locked = co_await cluster_to_change(context, request.change); !locked) {
       done = std::unexpected(locked.error());
     } else {
-      done = co_await commit(context, std::move(changes), request.change);
+      done = co_await commit(context, *locked, std::move(changes), request.change);
     }
   }
   if (done && !request.change.dry_run) {
     std::ignore = world.storage.remove_file(file);
   } else {
-    context->progress(
-        std::format("your version is kept; to use it: tripod config apply {} {}", name, file));
+    context->warn("your version is kept",
+                  {.remedies = {remedy::ready_to_run(
+                       protocol::ApplyConfig{.board = name, .path = file}, "use it")}});
   }
   co_return done;
 }
 
 Command config_apply(Context* context, protocol::ApplyConfig request) {
-  auto changes = CO_TRY(co_await draft_changes(context, {TextList{request.board}},
-                                               cluster_to_change(context, request.change)));
+  const Cluster cluster = CO_TRY(co_await cluster_to_change(context, request.change));
+  auto changes = CO_TRY(co_await draft_selected(context, cluster, {TextList{request.board}}));
   CO_TRY(load_folder(*context, request.path, changes[0].next));
-  co_return co_await commit(context, std::move(changes), request.change);
+  co_return co_await commit(context, cluster, std::move(changes), request.change);
 }
 
 }  // namespace tripod::operations

@@ -17,7 +17,7 @@ struct BoardSelection {
 /// Takes the boards out of `cluster` that do not answer, and returns those that are concerned. It
 /// takes none if the selection has names, or if no member would be left.
 std::vector<Board> take_absent_boards(Cluster& cluster, const BoardSelection& selection);
-/// Tells the page's user what it means to go on without them.
+/// Says what it means to go on without them.
 std::string describe_absent_boards(const std::vector<Board>& absent);
 /// Changes that change nothing yet. Fails unless each board that is concerned answers.
 Task<Result<std::vector<Change>>> draft_selected(Context* context, Cluster cluster,

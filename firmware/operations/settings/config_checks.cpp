@@ -42,11 +42,8 @@ Result<> check_access(const Context& context, const Change& change) {
       pki::is_signed_by(context.admin.client_certificate_data, identity->authority_pem))
     return {};
   return refuse(
-      {.reason =
-           "These certificates belong to another cluster, so the board could no longer be managed.",
-       .override_flag = "force"},
-      "{} would no longer accept your certificate: these files have the CA of another cluster; "
-      "--force does it anyway",
+      {.override_flag = "force"},
+      "{} would no longer accept your certificate: these files have the CA of another cluster",
       change.board.label());
 }
 
@@ -61,15 +58,11 @@ Result<> check_passphrases(const Context& context, const std::vector<Change>& ch
     const bool is_new = next->target != base.target || next->passphrase != base.passphrase;
     const Result<> usable = node::check_new_restic_passphrase(next->passphrase);
     if (is_new && !usable && !overrides.may_apply_unsafe_settings())
-      return refuse(
-          {"backup.passphrase-file", "The passphrase has a zero byte. Enter plain text.", "force"},
-          "{}. For a repository that has it already, add --force", usable.error().message);
+      return refuse({.field = "backup.passphrase-file", .override_flag = "force"},
+                    "{}. Go on only for a repository that has it already", usable.error().message);
     if (!next->passphrase_warning.empty()) warnings.insert(next->passphrase_warning);
   }
-  for (const std::string& warning : warnings)
-    context.warn2(warning,
-                  "The passphrase has several lines or invisible characters, so other programs may "
-                  "not open the backups with it.");
+  for (const std::string& warning : warnings) context.warn(warning);
   return {};
 }
 
@@ -173,17 +166,14 @@ Task<Result<>> check_cluster_settings(Context* context, const std::vector<Change
     before.add(profile);
     after.add(profile);
   }
+  const ErrorDetails roles{.field = "node.roles", .override_flag = "force"};
   if (before.has_controller_manager && !after.has_controller_manager)
-    co_return refuse({"node.roles", "No board would have the role controller-manager.", "force"},
-                     "no board would have the role controller-manager; --force does it anyway");
+    co_return refuse(roles, "no board would have the role controller-manager");
   if (before.has_scheduler && !after.has_scheduler)
-    co_return refuse({"node.roles", "No board would have the role scheduler.", "force"},
-                     "no board would have the role scheduler; --force does it anyway");
+    co_return refuse(roles, "no board would have the role scheduler");
   if (after.service_ranges.size() > std::max<std::size_t>(before.service_ranges.size(), 1))
-    co_return refuse(
-        {"apiserver.service-cluster-ip-range", "This must be the same on all boards.", "force"},
-        "apiserver.service-cluster-ip-range must be the same on all boards; --force does it "
-        "anyway");
+    co_return refuse({.field = "apiserver.service-cluster-ip-range", .override_flag = "force"},
+                     "apiserver.service-cluster-ip-range must be the same on all boards");
   co_return Result<>{};
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/admin/changes/profiles.h"
+#include "firmware/admin/error_report.h"
 #include "firmware/node/config/problems.h"
 #include "firmware/operations/provisioning/problems.h"
 #include "firmware/operations/settings/config.h"
@@ -36,7 +37,7 @@ struct ChangedValue {
 };
 
 struct Preview {
-  std::vector<Explanation> errors;
+  std::vector<ErrorReport> errors;
   TextList warnings;
   std::vector<ChangedValue> changes;
   TextList restarts;
@@ -60,10 +61,9 @@ class PreviewConsole final : public Console {
 
   void progress(std::string_view) override {}
   void warn(std::string_view text, const ErrorDetails&) override {
-    warnings_.push_back(printable(text));
+    warnings_.push_back(as_sentence(printable(text)));
   }
   void write(std::string_view) override {}
-  bool is_page() const override { return true; }
   bool is_open() const override { return true; }
   bool is_interactive() const override { return false; }
   Task<bool> ask() override { co_return false; }
@@ -157,14 +157,12 @@ Result<> add_changed_values(const Change& change, std::vector<ChangedValue>& cha
 
 /// Stops at the first board that refuses, because the others would mostly repeat its reasons.
 Task<Result<>> ask_boards(Context* context, std::vector<Change>* changes, Preview* preview) {
-  ExplanationScope explanations;
   for (Change& change : *changes) {
     change.on_trial = true;
     const auto effect = co_await predict_change(context, change);
     if (!effect) {
-      std::ranges::move(
-          reasons_for_refusal(*context, change, effect.error(), explanations.find(effect.error())),
-          std::back_inserter(preview->errors));
+      for (const Error& reason : reasons_for_refusal(*context, change, effect.error()))
+        preview->errors.push_back(report_of(reason));
       co_return Result<>{};
     }
     CO_TRY(add_changed_values(change, preview->changes));
@@ -172,7 +170,7 @@ Task<Result<>> ask_boards(Context* context, std::vector<Change>* changes, Previe
       (effect->reboots ? preview->reboots : preview->restarts).push_back(change.board.label());
   }
   if (const Result<> safe = co_await check_cluster_settings(context, changes, {}); !safe)
-    preview->errors.push_back(explanations.find(safe.error()));
+    preview->errors.push_back(report_of(safe.error()));
   co_await warn_of_consequences(context, changes);
   co_return Result<>{};
 }
@@ -186,18 +184,17 @@ Task<Result<>> fill_preview(Context* context, json::Value request, Preview* prev
   Cluster cluster = CO_TRY(co_await find_cluster(context, Browse::never));
   const std::vector<Board> absent = take_absent_boards(cluster, selection);
   std::ranges::transform(absent, std::back_inserter(preview->absent), &Board::label);
-  ExplanationScope explanations;
   auto changes = co_await draft_selected(context, cluster, selection);
   if (!changes) {
-    preview->errors.push_back({"boards", as_sentence(explanations.find(changes.error()).reason)});
+    preview->errors.push_back(report_of(changes.error().message, {.field = "boards"}));
     co_return Result<>{};
   }
   std::ranges::sort(*changes, {}, [](const Change& each) { return each.board.name; });
   for (const SettingEdit& edit : edits) {
     if (const std::string_view flaw = flaw_of_edit(edit, edits); !flaw.empty()) {
-      preview->errors.push_back({edit.name, std::string(flaw)});
+      preview->errors.push_back(report_of(flaw, {.field = edit.name}));
     } else if (const Result<> applied = apply_edit(*context, edit, selection, *changes); !applied) {
-      preview->errors.push_back(explanations.find(applied.error()));
+      preview->errors.push_back(report_of(applied.error()));
     }
   }
   CO_TRY(co_await ask_boards(context, &*changes, preview));
@@ -208,7 +205,7 @@ Task<Result<>> fill_preview(Context* context, json::Value request, Preview* prev
     context->warn(describe_absent_boards(absent));
   } else if (std::ranges::any_of(preview->changes, costs_quorum)) {
     context->warn(
-        "The cluster has no board to spare, so it pauses for a moment while one restarts.");
+        "the cluster has no board to spare, so it pauses for a moment while one restarts");
   }
   co_return Result<>{};
 }
@@ -227,7 +224,8 @@ Task<Result<json::Value>> preview_settings(const Context* login, json::Value req
                   .expected_ids = login->expected_ids,
                   .board_addresses = login->board_addresses,
                   .connect_timeout = login->connect_timeout,
-                  .pool = login->pool};
+                  .pool = login->pool,
+                  .refuses_doubtful_input = true};
   const Result<> filled = co_await fill_preview(&context, std::move(request), &preview);
   co_await context.close();
   CO_TRY(filled);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/admin/error_report.h"
 #include "firmware/alerts/delivery.h"
 #include "firmware/backup/targets/target_access.h"
 #include "firmware/backup/targets/target_probe.h"
@@ -36,8 +37,8 @@ ProbeWords words_of(Probe probe) {
 }
 
 struct ProbeOutcome {
-  std::optional<Explanation> failure = {};
-  std::string error = {};  // the same for the command line
+  std::optional<ErrorReport> failure = {};
+  std::string error = {};  // its message as a phrase
   TargetFindings target = {};
 
   static void fields(auto& self, auto visit) {
@@ -65,8 +66,7 @@ Task<Result<>> probe_alerts(Context* context, const Profile* profile, Probe prob
                : alerts::deliver_heartbeat(world, options);
   const Result<> sent = co_await std::move(sending);
   if (sent) co_return Result<>{};
-  co_return explain(describe_unreached(url.host, sent.error(), "", "alerts.webhook-ca-file"),
-                    sent.error());
+  co_return std::unexpected(unreached_error(url.host, sent.error(), "", "alerts.webhook-ca-file"));
 }
 
 Task<Result<>> perform_probe(Context* context, TargetFindings* found) {
@@ -87,7 +87,6 @@ Task<Result<>> perform_probe(Context* context, TargetFindings* found) {
   co_return co_await probe_alerts(context, &profile, probe);
 }
 
-/// Fails with `not_found` if the board's release has no probes.
 Task<Result<ProbeOutcome>> ask_for_probe(Context* context, const Change* change, Probe probe) {
   Profile next = change->next;
   std::erase_if(next.files,
@@ -98,10 +97,11 @@ Task<Result<ProbeOutcome>> ask_for_probe(Context* context, const Change* change,
   json::read_fields(CO_TRY(co_await call(context, change->board, "POST /v1/probe", request)),
                     report);
   const auto printed = json::parse(report.last_line);
-  if (report.exit_code != 0 || !printed || !printed->is_object())
-    co_return ProbeOutcome{
-        Explanation{.reason = "The test has not finished. The server may have stopped answering."},
-        report.last_line};
+  if (report.exit_code != 0 || !printed || !printed->is_object()) {
+    context->progress(report.last_line);
+    co_return ProbeOutcome{ErrorReport(),
+                           "the test has not finished; the server may have stopped answering"};
+  }
   ProbeOutcome outcome;
   json::read_fields(*printed, outcome);
   co_return outcome;
@@ -112,9 +112,8 @@ Result<> check_not_on_card(const Change& change) {
   const auto place = node::parse_backup_target(target);
   if (!change.board.is_card() || !place || place->kind != node::BackupTarget::Kind::folder)
     return {};
-  return refuse({"backup.target",
-                 "A folder on a board's card would be lost with that card. Choose a server."},
-                "backup.target: a folder on a card is lost with it; expected a server");
+  return refuse({.field = "backup.target"},
+                "a folder on a card is lost with it; expected a server");
 }
 
 /// The schedule makes no new repository in place of one that it has used.
@@ -138,35 +137,31 @@ Task<Result<TextList>> run_probe(Context* context, std::vector<const Change*> ca
     if (!passed.empty() && (probe != Probe::backup || change->board.role != BoardRole::member))
       break;
     if (probe == Probe::backup) CO_TRY(check_not_on_card(*change));
+    if (!change->board.status.has(protocol::Capability::probes)) continue;
     const std::string& board = change->board.label();
     context->progress(std::format("{}: {}", board, lower(words.step)));
-    const auto answer = co_await ask_for_probe(context, change, probe);
-    if (!answer && answer.error() == ErrorCode::not_found) continue;
-    const ProbeOutcome outcome = CO_TRY(answer);
+    const ProbeOutcome outcome = CO_TRY(co_await ask_for_probe(context, change, probe));
     if (outcome.failure) {
-      Explanation failure = *outcome.failure;
-      if (failure.field.empty()) failure.field = words.setting;
-      if (!passed.empty())
-        failure.reason.insert(
-            0, std::format("It works on {}, but not on {}. ", join(passed, ", "), board));
-      co_return refuse(failure, "{}: {}: {}; nothing was changed", board, failure.field,
-                       outcome.error);
+      const std::string field =
+          outcome.failure->field.empty() ? words.setting : outcome.failure->field;
+      co_return refuse(
+          {.field = field}, "{}: {}: {}; {}nothing was changed", board, field, outcome.error,
+          passed.empty() ? "" : std::format("it works on {}, but ", join(passed, ", ")));
     }
     warnings.insert(outcome.target.warnings.begin(), outcome.target.warnings.end());
     if (has_lost_repository(*change, outcome.target)) {
-      co_return refuse({words.setting,
-                        "The earlier backups are gone from this target. Check the server's disk. "
-                        "To start over there, make a backup now."},
-                       "{}: {}: the repository is gone. If its disk is mounted, `tripod backup "
-                       "--now` makes a new one",
-                       board, words.setting);
+      co_return refuse({.field = words.setting,
+                        .remedies = {remedy::back_up_now().after(
+                            "if the server's disk is mounted, to start over there")}},
+                       "{}: {}: the repository is gone, with the earlier backups", board,
+                       words.setting);
     }
     passed.push_back(board);
   }
-  for (const std::string& warning : warnings) context->warn2(warning, as_sentence(warning));
+  for (const std::string& warning : warnings) context->warn(warning);
   if (!passed.empty()) co_return passed;
-  co_return refuse({"test", "These boards cannot test settings yet. Update them first."},
-                   "--test: the boards have an older release; update them first");
+  co_return refuse({.field = "test", .remedies = {remedy::update()}},
+                   "the boards have an older release; update them first");
 }
 
 /// A worker must not get the settings of a member, so it cannot try them.
@@ -178,10 +173,9 @@ void warn_of_untested(const Context& context, const Cluster& cluster, const Text
       untested.push_back(board.label());
   }
   if (untested.empty()) return;
-  const std::string text =
+  context.warn(
       std::format("the target was not tested from {}; each board with claims must reach it",
-                  join(untested, ", "));
-  context.warn2(text, as_sentence(text));
+                  join(untested, ", ")));
 }
 
 }  // namespace
@@ -210,8 +204,8 @@ Task<Result<std::vector<Probe>>> run_probes(Context* context, const Cluster* clu
   }
   if (candidates.empty()) {
     co_return refuse(
-        {"test", "There is nothing to test. Enter a backup target, or an address for alerts."},
-        "--test: expected a setting of [backup] with a target, or of [alerts] with a URL");
+        {.field = "test"},
+        "there is nothing to test; expected a backup target, or an address for alerts");
   }
   std::vector<Probe> passed;
   for (auto& [probe, boards] : candidates) {
@@ -237,12 +231,10 @@ Command probe_job(Context* context, protocol::RunProbeJob) {
   const auto bounded = [](std::string_view text) {
     return printable(to_utf8(text.substr(0, probe_text_bytes_max)));
   };
-  ExplanationScope explanations;
   ProbeOutcome outcome;
   if (const Result<> probed = co_await perform_probe(context, &outcome.target); !probed) {
-    const Explanation failure = explanations.find(probed.error());
-    outcome.failure = Explanation{failure.field, as_sentence(bounded(failure.reason))};
     outcome.error = bounded(probed.error().message);
+    outcome.failure = report_of(outcome.error, {.field = details_of(probed.error()).field});
   }
   co_return Output{json::serialize(json::write_fields(outcome)) + "\n"};
 }

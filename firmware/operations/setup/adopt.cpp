@@ -62,19 +62,11 @@ Result<std::vector<PlannedBoard>> plan_addresses_of(const protocol::Adopt& reque
   for (const Board& board : blank) {
     current.push_back(board.prefix_of(board.host));
     if (current.back().empty() && !request.address)
-      return refuse(
-          {.field = "address",
-           .reason = std::format("The board at {} has no address that it could keep. Enter one.",
-                                 board.host)},
-          "{} has no address that it could keep; expected --address", describe(board));
+      return refuse({.field = "address"}, "{} has no address that it could keep; expected one",
+                    describe(board));
   }
-  auto planned =
-      plan_boards(request.address.value_or(join(current, ",")), blank.size(), boards_max);
-  if (!planned) {
-    return explain({.field = "address", .reason = as_sentence(planned.error().message)},
-                   wrap("--address", planned.error()).error());
-  }
-  return planned;
+  return explain({.field = "address"}, plan_boards(request.address.value_or(join(current, ",")),
+                                                   blank.size(), boards_max));
 }
 
 /// What the request does not say is taken from the boards' DHCP leases.
@@ -92,8 +84,7 @@ Result<protocol::InitCluster> init_request(const Context& context, const protoco
     init.addresses.push_back(std::format("{}/{}", each.ip, each.prefix_length));
   for (const auto& [flag, value] : protocol::to_command_line(init).flags) {
     if (printable(value) != value || value.contains('\n'))
-      return refuse({.field = flag, .reason = "Enter one line of text."}, "--{}: expected one line",
-                    flag);
+      return refuse({.field = flag}, "expected one line");
   }
   init.dir = context.home();
   return init;
@@ -129,37 +120,6 @@ Result<std::vector<Profile>> plan_workers(const Context& context, const TextList
   return profiles;
 }
 
-/// Shows who becomes what, and asks.
-Task<Result<std::vector<Board>>> agree_on_boards(Context* context, const protocol::Adopt* request,
-                                                 const Cluster* found, std::vector<Member> wanted) {
-  auto boards = CO_TRY(assign_boards({request->with}, *found, wanted));
-  CO_TRY(assign_witness(*request, wanted, boards));
-  CO_TRY(explain({.field = "with"}, check_own_board_votes(*context, wanted, boards)));
-  std::string plan = context->words("These boards get the keys of the cluster:",
-                                    "These boards become your cluster:");
-  std::string workers;
-  const bool has_only_members =
-      std::ranges::count(wanted, BoardRole::member, &Member::role) == std::ssize(wanted);
-  for (std::size_t i = 0; i < wanted.size(); ++i) {
-    CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
-    const BoardRole role = wanted[i].role;
-    if (!has_only_members) CO_TRY(check_knows_workers(boards[i]));
-    (role == BoardRole::worker ? workers : plan) +=
-        std::format("\n  {} at {}{}: {}", wanted[i].name, wanted[i].address,
-                    role == BoardRole::witness ? ", the witness" : "", describe(boards[i]));
-  }
-  if (!workers.empty())
-    plan +=
-        context->words("\nThese become workers, which only run pods; --workers chooses how many:",
-                       "\nThese become workers, which only run applications:") +
-        workers;
-  const std::string& known = context->admin.host;
-  plan += console_notice(
-      *context, known.empty() ? request->network.virtual_ip.value_or(wanted[0].address) : known);
-  CO_TRY(co_await context->confirm_text(plan));
-  co_return boards;
-}
-
 Result<> log_in_at_home(Context& context) {
   const std::string file = context.home() + "/admin.conf";
   auto config = TRY(kube::Kubeconfig::load(context.world.storage, std::span(&file, 1)));
@@ -167,21 +127,66 @@ Result<> log_in_at_home(Context& context) {
   return expect_recorded_cluster(context);
 }
 
-struct Adoption {
-  std::map<std::string, Board> members;  // by the name that each gets
-  std::vector<NewWorker> workers;
+/// The keys and settings of a new cluster, for its folder.
+struct NewFiles {
+  protocol::InitCluster request;
+  ClusterPlan cluster;
+  std::vector<Profile> workers;
 };
 
-Adoption by_name(const std::vector<Member>& wanted, const std::vector<Board>& boards) {
-  Adoption adoption;
+struct Adoption {
+  Plan plan = {};
+  std::map<std::string, Board> members = {};  // by the name that each gets
+  std::vector<NewWorker> workers = {};
+  std::optional<NewFiles> files = {};  // unless the folder has them
+};
+
+/// Decides who becomes what.
+Task<Result<Adoption>> choose_boards(Context* context, const protocol::Adopt* request,
+                                     const Cluster* found, std::vector<Member> wanted) {
+  auto boards = CO_TRY(assign_boards({request->with}, *found, wanted));
+  CO_TRY(assign_witness(*request, wanted, boards));
+  CO_TRY(explain({.field = "with"}, check_own_board_votes(*context, wanted, boards)));
+  Adoption adoption{CO_TRY(plan_adoption({*found, wanted, boards, has_recorded_id(*context)}))};
   for (std::size_t i = 0; i < wanted.size(); ++i) {
+    CO_TRY(co_await check_address_free(context, wanted[i].address, boards));
     if (wanted[i].role == BoardRole::worker) {
       adoption.workers.push_back({wanted[i], boards[i]});
     } else {
       adoption.members[wanted[i].name] = boards[i];
     }
   }
-  return adoption;
+  const std::string& known = context->admin.host;
+  const std::string notice = console_notice(
+      *context, known.empty() ? request->network.virtual_ip.value_or(wanted[0].address) : known);
+  if (!notice.empty()) adoption.plan.notes.emplace_back(trim(notice));
+  co_return adoption;
+}
+
+/// It exists while write_files() has not ended. No board has got anything from the folder then.
+std::string incomplete_marker(const Context& context) {
+  return context.home() + "/.incomplete";
+}
+
+/// admin.conf comes last, so a folder that has it is whole.
+Result<> write_files(Context& context, const NewFiles& files) {
+  os::Storage& storage = context.world.storage;
+  TRY(management::write_private(storage, incomplete_marker(context), ""));
+  for (const Profile& worker : files.workers) {
+    const std::string name = TRY(worker.config()).name;
+    TRY(management::write_private(storage, std::format("{}/{}/tripod.ini", context.home(), name),
+                                  worker.settings));
+  }
+  TRY(write_cluster(context.world, files.request, files.cluster));
+  TRY(storage.remove_file(incomplete_marker(context)));
+  return log_in_at_home(context);
+}
+
+Result<Profile> profile_at_home(const Context& context, const std::string& name) {
+  const std::string folder = context.home() + "/" + name;
+  Profile profile{.settings_file = folder + "/tripod.ini", .data_dir = management::data_folder};
+  TRY(load_folder(context, folder, profile));
+  return profile;
 }
 
 /// A folder without admin.conf may still have CAs, which a new cluster would take over. That is
@@ -195,18 +200,22 @@ Task<Result<>> check_keys_unused(const Context* context) {
   owner.admin.host.clear();
   owner.admin.server_file = home + "/admin.conf";
   // The boards may be off. Only a set-up on a board knows that it has not handed out their files.
-  if (!has_recorded_id(owner) &&
-      (recorded_boards(owner).empty() || owner.checkpoint.is_on_board())) {
+  const bool is_on_board = owner.checkpoint.is_on_board();
+  if (!has_recorded_id(owner) && (recorded_boards(owner).empty() || is_on_board ||
+                                  owner.world.storage.exists(incomplete_marker(owner)))) {
     const Cluster found = co_await survey(&owner, Browse::always);
     if (found.boards.empty() && found.copies.empty()) co_return Result<>{};
   }
+  if (is_on_board)
+    co_return refuse({.remedies = {remedy::advice("write its card again")}},
+                     "an earlier attempt has left the keys of another cluster on this board");
   co_return refuse(
-      {.reason = "An earlier attempt has left the keys of another cluster on this board. Write its "
-                 "card again."},
-      "{0} has the keys of a cluster, but no admin.conf. A new cluster needs a new --dir. `tripod "
-      "board add` adds a board to the old one. To finish its adoption, copy its kubeconfig to "
-      "{0}/admin.conf. If no board has ever got these files, delete the folder",
-      home);
+      {.field = "dir",
+       .remedies = {remedy::add_board().after("if the old cluster is to get a board"),
+                    remedy::advice(std::format(
+                        "to finish its adoption, copy its kubeconfig to {}/admin.conf", home)),
+                    remedy::advice("if no board has ever got these files, delete the folder")}},
+      "{} has the keys of a cluster, but no admin.conf. A new cluster needs a new folder", home);
 }
 
 Task<Result<Adoption>> plan_new_cluster(Context* context, const protocol::Adopt* request) {
@@ -215,12 +224,10 @@ Task<Result<Adoption>> plan_new_cluster(Context* context, const protocol::Adopt*
   const Cluster found = co_await survey(context, Browse::always);
   auto blank = CO_TRY(chosen_spares({request->with}, found));
   if (blank.empty()) {
-    co_return refuse(
-        {.field = "with",
-         .reason = "No blank board was found. A new card takes a minute for its first start."},
-        "no unclaimed board found. A new card needs a minute for its first start; "
-        "--boards names addresses where mDNS does not pass{}",
-        found.unreachable);
+    co_return refuse({.field = "boards"},
+                     "no unclaimed board found. A new card needs a minute for its first start. "
+                     "Where mDNS does not pass, name the boards' addresses{}",
+                     found.unreachable);
   }
   const std::size_t members = blank.size() - CO_TRY(count_workers(*context, *request, blank));
   CO_TRY(order_for_witness(*request, blank, members));
@@ -243,20 +250,15 @@ Task<Result<Adoption>> plan_new_cluster(Context* context, const protocol::Adopt*
   CO_TRY(explain({.field = "virtual-ip"}, check_host_address(*context, virtual_ip, blank)));
   CO_TRY(co_await check_virtual_ip_free(context, virtual_ip, {}));
   if (members < 3)
-    context->warn2("with fewer than three boards that vote, the loss of one stops the cluster",
-                   "With fewer than three boards that vote, the loss of one stops the cluster.");
+    context->warn("with fewer than three boards that vote, the loss of one stops the cluster");
   if (!request->network.virtual_ip && members > 1)
-    context->warn2("without --virtual-ip, kubectl depends on board-1",
-                   "Without a virtual IP, the cluster's address works only while board-1 runs.");
+    context->warn("without a virtual IP, the cluster's address works only while board-1 runs",
+                  {.field = "virtual-ip"});
   if (!request->address && blank[0].is_card())
-    context->warn2(
-        "the boards keep their DHCP addresses for good; reserve them in the router",
-        "The boards keep their present addresses for good. Reserve them in your router.");
-  const auto boards = CO_TRY(co_await agree_on_boards(context, request, &found, wanted));
-  CO_TRY(write_cluster(context->world, init, plan));
-  CO_TRY(log_in_at_home(*context));
-  for (const Profile& worker : workers) CO_TRY(record_board(*context, worker));
-  co_return by_name(wanted, boards);
+    context->warn("the boards keep their DHCP addresses for good; reserve them in the router");
+  Adoption adoption = CO_TRY(co_await choose_boards(context, request, &found, wanted));
+  adoption.files = NewFiles{init, plan, workers};
+  co_return adoption;
 }
 
 /// A command that is run again may repeat --workers and --witness, but cannot change the roles.
@@ -280,11 +282,8 @@ Result<> check_recorded_roles(const Context& context, const protocol::Adopt& req
       (request.workers && std::cmp_not_equal(*request.workers, counts[BoardRole::worker]))) {
     return refuse(
         {.field = request.witness && witness_differs ? "witness" : "workers",
-         .reason = "An earlier attempt has given the boards other roles. Choose those again, or "
-                   "write the cards again."},
-        "{} has other roles than --witness or --workers; `tripod board add` adds a board to its "
-        "cluster",
-        context.home());
+         .remedies = {remedy::add_board().after("if the cluster is to get another board")}},
+        "an earlier attempt has given the boards other roles; choose those again");
   }
   return {};
 }
@@ -314,36 +313,21 @@ Task<Result<Adoption>> plan_from_folder(Context* context, const protocol::Adopt*
     }
     if (member == found.members.end() ? !found.members.empty() : member->started)
       co_return refuse(
-          {.reason = std::format("{0} has been a member before. Open the console of another board, "
-                                 "and replace {0} there.",
-                                 name)},
-          "{0} has been a member before; use `tripod board replace {0}` or `tripod recover`", name);
+          {.remedies = {found.has_quorum() ? remedy::replace_board(name) : remedy::recover()}},
+          "{} has been a member before", name);
+    // Before any board is claimed.
+    Profile profile = CO_TRY(profile_at_home(*context, name));
+    CO_TRY(assign_all(*context, profile, request->settings));
+    CO_TRY(checked_config(profile));
     wanted.push_back({.name = name, .address = address, .role = role});
   }
   CO_TRY(check_recorded_roles(*context, *request, found, wanted));
   if (wanted.empty()) {
     if (!found.spares.empty()) context->progress("a blank board is left; see `tripod board add`");
     context->progress("all its boards are adopted, and stay as they are; see `tripod config set`");
-    co_return Adoption();
+    co_return Adoption{{.action = "All boards are adopted already."}};
   }
-  if (found.members.empty() && has_recorded_id(*context)) {
-    context->warn2(
-        "the cluster of this folder has run before, but does not answer. This starts an "
-        "empty one with the same keys, so its old boards must stay off",
-        "This cluster has run before, but does not answer. This starts an empty one with the same "
-        "keys, so its old boards must stay off.");
-  }
-  const auto boards = CO_TRY(co_await agree_on_boards(context, request, &found, wanted));
-  co_return by_name(wanted, boards);
-}
-
-Explanation explain_earlier_value(const protocol::RequestField& field, const std::string& value) {
-  std::string remedy = value.empty() ? "Leave this empty" : "Enter " + value;
-  if (field.is_switch()) remedy = "Change this back";
-  return {.field = std::string(field.name),
-          .reason = std::format("An earlier attempt has made the keys with another value here. {}, "
-                                "or write the cards again.",
-                                remedy)};
+  co_return co_await choose_boards(context, request, &found, wanted);
 }
 
 /// The set-up page sends all fields with each attempt, but only those that made the keys count.
@@ -354,7 +338,7 @@ Result<> check_same_setup(const Context& context, protocol::Adopt request, bool 
   if (has_keys && first.is_null())
     return refuse("a restore has begun on this board; run it again, or rewrite the cards");
   std::string differing;
-  Explanation shown;
+  ErrorDetails details;
   const protocol::RequestFields fields = protocol::fields_of(request);
   for (const std::string_view name : setup_flags) {
     const protocol::RequestField* field = protocol::find_flag(fields, name);
@@ -363,37 +347,46 @@ Result<> check_same_setup(const Context& context, protocol::Adopt request, bool 
     if (!has_keys) json::set(first, {name}, json::Value(given));
     const std::string value = text_at(first, name);
     if (ini::split_list(value) == ini::split_list(given)) continue;
-    if (differing.empty()) shown = explain_earlier_value(*field, value);
+    if (differing.empty()) details.field = name;
     differing += std::format("\n  {}: {}", name, value.empty() ? "not set" : value);
   }
-  if (!differing.empty()) {
+  if (!differing.empty())
     return refuse(
-        std::move(shown),
+        details,
         "an earlier attempt has made the keys; rewrite the cards, or enter its values again:{}",
         differing);
-  }
+  if (request.dry_run) return {};
   return management::write_private(storage, file, json::serialize(first));
+}
+
+Task<Result<Adoption>> observe_adoption(Context* context, const protocol::Adopt* request) {
+  context->begin_step("Checking the boards");
+  const bool has_keys = context->world.storage.exists(context->home() + "/admin.conf");
+  if (context->checkpoint.is_on_board()) CO_TRY(check_same_setup(*context, *request, has_keys));
+  auto planning =
+      has_keys ? plan_from_folder(context, request) : plan_new_cluster(context, request);
+  co_return co_await std::move(planning);
 }
 
 /// Leaves the boards that are to become workers in `workers`.
 Task<Result<Cluster>> start_members(Context* context, const protocol::Adopt* request,
                                     std::vector<NewWorker>* workers) {
-  const std::string home = context->home();
-  context->begin_step("Checking the boards");
-  const bool has_keys = context->world.storage.exists(home + "/admin.conf");
-  if (context->checkpoint.is_on_board()) CO_TRY(check_same_setup(*context, *request, has_keys));
-  auto planning =
-      has_keys ? plan_from_folder(context, request) : plan_new_cluster(context, request);
-  const Adoption adoption = CO_TRY(co_await std::move(planning));
+  const Adoption adoption = CO_TRY(co_await observe_adoption(context, request));
+  if (!adoption.members.empty() || !adoption.workers.empty()) {
+    CO_TRY(co_await context->confirm(adoption.plan));
+    context->begin_work(
+        "adopt",
+        {.description = "the adoption is incomplete, and the boards keep what they have got",
+         .remedies = {remedy::advice("run it again to finish it")}});
+  }
+  if (adoption.files) CO_TRY(write_files(*context, *adoption.files));
   context->console.expect_steps(adoption.workers.empty() ? 3 : 4);
   context->begin_step("Giving the boards their keys");
   const std::string credentials =
       CO_TRY(console_for_new_cluster(*context, request->console_credentials_file, {}));
   std::vector<Change> changes;
   for (const auto& [name, board] : adoption.members) {
-    Profile profile{.settings_file = std::format("{}/{}/tripod.ini", home, name),
-                    .data_dir = management::data_folder};
-    CO_TRY(load_folder(*context, home + "/" + name, profile));
+    Profile profile = CO_TRY(profile_at_home(*context, name));
     add_console(profile, credentials);
     Change change = CO_TRY(
         co_await prepare_board(context, board, std::move(profile), "keep", request->settings));
@@ -423,13 +416,9 @@ Task<Result<Cluster>> resume_adoption(Context* context, std::vector<NewWorker>* 
     if (cluster.find(planned.name)) continue;
     const Board board = co_await inspect(context, text_at(each, "host"));
     if (!board.answers() || board.fingerprint != text_at(each, "fingerprint"))
-      co_return refuse(
-          {.reason = std::format(
-               "The cluster runs, but the blank board at {} is gone. Add the workers under Boards.",
-               board.host)},
-          "the cluster runs, but the blank board for {} is gone from {}; `tripod board add` adds "
-          "the workers",
-          planned.name, board.host);
+      co_return refuse({.remedies = {remedy::add_board()}},
+                       "the cluster runs, but the blank board for {} is gone from {}", planned.name,
+                       board.host);
     workers->push_back({planned, board});
   }
   co_return cluster;
@@ -464,8 +453,13 @@ Command discover(Context* context, protocol::Discover) {
 
 Command adopt(Context* context, protocol::Adopt request) {
   if (context->options.dir.value_or("").empty())
-    co_return refuse("--dir: expected the folder for the cluster's keys");
+    co_return refuse({.field = "dir"}, "expected the folder for the cluster's keys");
   const std::string home = context->home();
+  if (request.dry_run) {
+    const Adoption adoption = CO_TRY(co_await observe_adoption(context, &request));
+    context->confirmed_id.clear();
+    co_return dry_run_output(adoption.plan);
+  }
   std::vector<NewWorker> workers;
   auto starting = boards_of_own_change(*context).empty()
                       ? start_members(context, &request, &workers)
@@ -473,15 +467,21 @@ Command adopt(Context* context, protocol::Adopt request) {
   const Cluster cluster = CO_TRY(co_await std::move(starting));
   context->begin_step("Waiting for the cluster to answer");
   const Session entry = CO_TRY(context->session(context->admin.host, context->admin.port));
-  CO_TRY(
-      co_await retry(context, context->timeout, [&] { return ask(entry, "GET", "/version", {}); }));
+  // A list needs a quorum. The boards of an earlier run have not been waited for.
+  kube::Client client = entry.client();
+  CO_TRY(co_await retry(context, context->timeout,
+                        [&] { return list_objects(client, resources::namespaces); }));
   if (!workers.empty()) context->begin_step("Adding the workers");
   CO_TRY(co_await add_workers(context, &cluster, workers, request.settings, Drain::evict));
-  const std::string text = context->words(
-      std::format("The cluster is ready at {0}. Keep {1}: it has the keys.\n  export "
-                  "KUBECONFIG={1}/admin.conf",
-                  context->admin.server, home),
-      std::format("The cluster is ready. Its console is at {}.", console_url(context->admin.host)));
+  context->end_work("adopt");
+  // A board that sets itself up keeps the keys.
+  const std::string text = context->checkpoint.is_on_board()
+                               ? std::format("The cluster is ready. Its console is at {}.",
+                                             console_url(context->admin.host))
+                               : std::format(
+                                     "The cluster is ready at {0}. Keep {1}: it has the keys.\n  "
+                                     "export KUBECONFIG={1}/admin.conf",
+                                     context->admin.server, home);
   co_return Output{text + "\n", json::Object{{"server", context->admin.server},
                                              {"kubeconfig", home + "/admin.conf"}}};
 }

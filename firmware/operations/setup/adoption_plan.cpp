@@ -1,7 +1,9 @@
 #include "firmware/operations/setup/adoption_plan.h"
 
 #include <algorithm>
+#include <ranges>
 
+#include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/provisioning/init.h"
 #include "platform/base/text.h"
 
@@ -16,11 +18,8 @@ Result<std::size_t> find_witness(const protocol::Adopt& request, const std::vect
     return board.host == name || board.fingerprint == lower(name);
   });
   if (found != boards.end()) return static_cast<std::size_t>(found - boards.begin());
-  return refuse(
-      {.field = "witness", .reason = "The witness must be one of the chosen boards."},
-      "--witness {}: none of the boards to adopt has this address or fingerprint; see `tripod "
-      "discover`",
-      name);
+  return refuse({.field = "witness", .remedies = {remedy::discover()}},
+                "none of the boards to adopt has the address or fingerprint {}", name);
 }
 
 void move_board(std::vector<Board>& boards, std::size_t from, std::size_t to) {
@@ -40,13 +39,13 @@ Result<std::size_t> count_workers(const Context& context, const protocol::Adopt&
     const std::size_t least = boards - std::min(boards, members_max);
     if (std::cmp_greater_equal(workers, least) && std::cmp_less(workers, boards))
       return static_cast<std::size_t>(workers);
-    return refuse(
-        {.field = "workers",
-         .reason = std::format("Of these boards, {} to {} can be workers.", least, boards - 1)},
-        "--workers: expected {} to {} of the {} blank boards", least, boards - 1, boards);
+    return refuse({.field = "workers"}, "expected {} to {} of the {} blank boards", least,
+                  boards - 1, boards);
   }
   const std::size_t proposed = boards - std::min(boards, proposed_members);
-  const auto knows_workers = [](const Board& board) { return board.status.role.has_value(); };
+  const auto knows_workers = [](const Board& board) {
+    return check_knows_workers(board).has_value();
+  };
   const bool suits = !request.no_pods && std::ranges::all_of(blank, knows_workers);
   if (boards > members_max || request.witness) return proposed;
   if (!context.options.yes && suits) return proposed;
@@ -75,8 +74,7 @@ Result<> assign_witness(const protocol::Adopt& request, const std::vector<Member
   const bool has_its_address = !boards[place].prefix_of(witness->address).empty();
   if (!request.witness) {
     if (boards.size() == 1 || has_its_address) return {};
-    return refuse({.field = "witness", .reason = "Choose the board that becomes the witness."},
-                  "{} is to be the witness; name its board by --witness", witness->name);
+    return refuse({.field = "witness"}, "{} is to be the witness; name its board", witness->name);
   }
   const std::size_t named = TRY(find_witness(request, boards));
   if (named == place) return {};
@@ -86,15 +84,40 @@ Result<> assign_witness(const protocol::Adopt& request, const std::vector<Member
   for (std::size_t i = first; i <= last; ++i) {
     if (boards[i].prefix_of(wanted[i].address).empty()) continue;
     return refuse(
-        {.field = "address",
-         .reason = std::format("A blank board has {}, which is planned for another one. Choose "
-                               "addresses that no board has now.",
-                               wanted[i].address)},
-        "{} has the address that is planned for {}; expected an --address that no blank board has",
+        {.field = "address"},
+        "{} has the address that is planned for {}; expected addresses that no blank board has",
         describe(boards[i]), wanted[i].name);
   }
   move_board(boards, named, place);
   return {};
+}
+
+Result<Plan> plan_adoption(const AdoptionFacts& facts) {
+  CHECK(facts.wanted.size() == facts.boards.size());
+  Plan plan{.action = "These boards get the keys of the cluster:"};
+  std::string workers;
+  const bool has_only_members = std::ranges::all_of(
+      facts.wanted, [](const Member& each) { return each.role == BoardRole::member; });
+  for (const auto& [member, board] : std::views::zip(facts.wanted, facts.boards)) {
+    if (!has_only_members) TRY(check_knows_workers(board));
+    (member.role == BoardRole::worker ? workers : plan.action) +=
+        "\n  " + describe_place(member, board);
+  }
+  if (!workers.empty()) plan.action += "\nThese become workers, which only run pods:" + workers;
+  if (!facts.has_run || !facts.found.members.empty()) return plan;
+  plan.losses.push_back(
+      {.kind = LossKind::cluster_state, .text = "all objects that the cluster has had"});
+  plan.notes.emplace_back(
+      "The cluster of these keys has run before, but does not answer. This starts an empty one "
+      "with the same keys, so its old boards must stay off.");
+  plan.notes.emplace_back(
+      "If one of them still has its data, recover the cluster from that board instead.");
+  return plan;
+}
+
+std::string describe_place(const Member& member, const Board& board) {
+  return std::format("{} at {}{}: {}", member.name, member.address,
+                     member.role == BoardRole::witness ? ", the witness" : "", describe(board));
 }
 
 }  // namespace tripod::operations

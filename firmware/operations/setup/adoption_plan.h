@@ -17,4 +17,14 @@ Result<> order_for_witness(const protocol::Adopt& request, std::vector<Board>& b
 Result<> assign_witness(const protocol::Adopt& request, const std::vector<Member>& wanted,
                         std::vector<Board>& boards);
 
+struct AdoptionFacts {
+  Cluster found;
+  std::vector<Member> wanted;
+  std::vector<Board> boards;  // one for each of `wanted`
+  bool has_run = false;       // the folder has recorded the id of a cluster
+};
+Result<Plan> plan_adoption(const AdoptionFacts& facts);
+/// "board-1 at 192.168.1.11: the blank ...".
+std::string describe_place(const Member& member, const Board& board);
+
 }  // namespace tripod::operations

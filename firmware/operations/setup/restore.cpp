@@ -7,7 +7,6 @@
 #include "firmware/admin/consoles/local_ca.h"
 #include "firmware/backup/backup_file.h"
 #include "firmware/backup/restore_folders.h"
-#include "firmware/claims/volumes/volume.h"
 #include "firmware/etcd/server/origin/bootstrap.h"
 #include "firmware/operations/cluster/address.h"
 #include "firmware/operations/cluster/tokens.h"
@@ -17,6 +16,7 @@
 #include "firmware/operations/provisioning/problems.h"
 #include "firmware/operations/provisioning/relocate.h"
 #include "firmware/operations/provisioning/steps.h"
+#include "firmware/operations/setup/restore_plan.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/ip.h"
 
@@ -32,16 +32,17 @@ Result<Backup> open_backup(const Context& context, const protocol::Restore& requ
   const auto key = context.world.storage.read_file(context.home() + "/pki/ca.key", 1 << 20);
   if (!key || *key == backup->authorities.kubernetes.pair().key_pem) return backup;
   if (request.keys_only)
-    return refuse("{} has other CAs than the backup; expected a new folder", context.home());
+    return refuse({.field = "dir"}, "{} has other CAs than the backup; expected a new folder",
+                  context.home());
   return refuse(
       {.field = "FILE|TARGET",
-       .reason = "This set-up has begun with the keys of another cluster. Choose the same backup "
-                 "as before, or write the cards again."},
-      "{} has other CAs than the backup, which is of another cluster or older than "
-      "`tripod certs rotate`. It needs a new folder, and blank boards: `tripod board reset` "
-      "erases a board, and a machine with the package then needs `tripod install --unclaimed` "
-      "and a restart of its service",
-      context.home());
+       .remedies =
+           {remedy::recover().after("if a board still has the data of the present cluster"),
+            remedy::with_placeholder(protocol::ResetBoard{.board = "BOARD"}, "erase a board"),
+            remedy::with_placeholder(protocol::Install{.unclaimed = true}, "make it blank")
+                .after("if it is a machine with the package, before a restart of its service")}},
+      "the folder of the keys has other CAs than the backup, which is of another cluster or older "
+      "than a rotation of the CAs. It needs a new folder, and blank boards");
 }
 
 /// Returns the text of the new kubeconfig.
@@ -73,49 +74,24 @@ Task<Result<SavedVolumes>> check_saved_volumes(Context* context, const protocol:
     }
   }
   if (saved) co_return saved;
-  co_return refuse({.field = "FILE|TARGET",
-                    .reason = "The data of the volumes in this backup are damaged or incomplete. "
-                              "The rest can be restored without them.",
-                    .override_flag = "no-volumes"},
-                   "{}; --no-volumes restores the rest", saved.error().message);
+  co_return refuse({.field = "FILE|TARGET", .override_flag = "no-volumes"},
+                   "{}; the rest can be restored without the volumes", saved.error().message);
 }
 
-/// Boards read the files of claims themselves.
-Result<std::string> plan_for_repository(const protocol::Restore& request,
-                                        const BackupSource& source,
-                                        const std::vector<Board>& boards) {
+/// Where these boards read the files of claims. None if they read no files.
+Result<std::set<std::string>> repository_targets(const protocol::Restore& request,
+                                                 const BackupSource& source,
+                                                 const std::vector<Board>& boards) {
   const RepositorySource* repository = source.repository.get();
-  if (repository == nullptr || repository->backup.index.claims.empty() || request.no_volumes)
-    return "";
   std::set<std::string> targets;
+  if (repository == nullptr || repository->backup.index.claims.empty() || request.no_volumes)
+    return targets;
   for (const Board& board : boards) targets.insert(TRY(repository->access_for(board)).target);
-  return std::format(
-      "\nNo folder of a local-path claim is deleted. For claims whose data are gone, the boards "
-      "must reach {}.",
-      join(targets, " and "));
+  return targets;
 }
 
-std::string plan_for_volumes(const Cluster& found, const SavedVolumes& saved) {
-  std::string plan;
-  if (!saved.empty())
-    plan =
-        "\nReplicated volumes with a current copy keep their data. The others get the data of the "
-        "backup, in place of any stale copy.";
-  std::vector<std::string> unsaved;
-  for (const Volume& volume : parse_volumes(reported_volumes(found))) {
-    if (!std::ranges::contains(saved, volume.name, &SavedVolume::name))
-      unsaved.push_back(volume.claim);
-  }
-  if (unsaved.empty()) return plan;
-  return plan + "\nOf these volumes, the cluster forgets those that are newer than the backup: " +
-         join(unsaved, ", ") +
-         ". A claim that was local-path then goes back to its old folder, without what it has "
-         "written since it became replicated.";
-}
-
-/// Names the claims of the running cluster that are not replicated, and that the backup lacks.
-Task<std::string> plan_for_unsaved_folders(Context* context, Cluster found,
-                                           const BackupSource* source) {
+/// The claims of the running cluster that are not replicated, and that the backup lacks.
+Task<TextList> find_unsaved_folders(Context* context, Cluster found, const BackupSource* source) {
   const Inventory inventory = co_await take_inventory_or_folders(context, &found);
   const std::vector<Claim> saved =
       source->repository ? source->repository->backup.index.claims : std::vector<Claim>();
@@ -129,78 +105,51 @@ Task<std::string> plan_for_unsaved_folders(Context* context, Cluster found,
     if (!found.has_quorum() && !std::ranges::contains(saved, orphan.path, &Claim::path))
       unsaved.push_back(printable(orphan.path));
   }
-  if (unsaved.empty()) co_return "";
-  co_return std::format(
-      "\nThe backup has no files of {}. The cluster forgets the claims that are newer than the "
-      "backup, but does not delete their data.",
-      join(unsaved, ", "));
-}
-
-/// The page lists a warning by itself. Returns the line for the end of the command's output.
-std::string closing_warning(const Context& context, std::string_view for_page,
-                            std::string for_command) {
-  if (!context.console.is_page()) return for_command;
-  context.warn(for_page);
-  return "";
+  co_return unsaved;
 }
 
 /// The restored boards get the secrets that they had, which may have been changed since.
-std::string warn_of_old_secrets(const Context& context, const BackupSource& source) {
+void warn_of_old_secrets(const Context& context, const BackupSource& source) {
   const RepositorySource* repository = source.repository.get();
-  if (repository == nullptr || !repository->configured) return "";
+  if (repository == nullptr || !repository->configured) return;
   const RepositoryAccess& old = *repository->configured;
   const RepositoryAccess& given = repository->access;
-  std::string settings;
-  if (old.passphrase != given.passphrase) settings += " backup.passphrase-file=@FILE";
+  TextList settings;
+  if (old.passphrase != given.passphrase) settings.emplace_back("backup.passphrase-file=@FILE");
   if (trim(old.credentials) != trim(given.credentials))
-    settings += std::format(" backup.{}-credentials-file=@FILE",
-                            old.target.starts_with("restic:s3:") ? "s3" : "rest");
-  if (old.target != given.target || settings.empty()) return "";
-  return closing_warning(
-      context,
-      "The cluster has the passwords that it had in the backup, and not those that you gave. If "
-      "they are out of date, set up backups again.",
-      std::format(
-          "warning: the cluster has the secrets of the backup again, which are not those that you "
-          "gave. "
-          "If they are out of date: tripod config set{}\n",
-          settings));
+    settings.push_back(std::format("backup.{}-credentials-file=@FILE",
+                                   old.target.starts_with("restic:s3:") ? "s3" : "rest"));
+  if (old.target != given.target || settings.empty()) return;
+  context.warn("the cluster has the secrets of the backup again, which are not those that you gave",
+               {.remedies = {remedy::with_placeholder(protocol::SetConfig{.settings = settings},
+                                                      "set up backups again")
+                                 .after("if they are out of date")}});
 }
 
 /// A backup has no settings of workers. One that runs finds its cluster again by itself.
-std::string warn_about_workers(const Context& context, const protocol::Restore& request,
-                               const Cluster& restored) {
+void warn_about_workers(const Context& context, const protocol::Restore& request,
+                        const Cluster& restored) {
   std::set<std::string> missing;
   for (const Board& board : restored.boards) {
     if (board.is_worker() && !board.is_ready()) missing.insert(board.name);
   }
-  std::string text;
   for (const Board& board : restored.copies) {
     if (board.is_worker() && !board.is_ready()) missing.insert(board.name);
     if (!board.is_worker() || !board.is_ready() || missing.erase(board.name) == 0) continue;
-    text += closing_warning(
-        context,
-        std::format("The worker {} stays with the original cluster. Remove it from this one.",
-                    board.name),
-        std::format(
-            "The worker {0} stays with the original cluster. In this one, run: tripod board remove "
-            "{0}\n",
-            board.name));
+    context.warn(std::format("the worker {} stays with the original cluster", board.name),
+                 {.remedies = {remedy::remove_board(board.name)}});
   }
   for (const std::string& name : missing) {
-    text += closing_warning(context,
-                            std::format("The worker {} has not come to this cluster. Replace it, "
-                                        "by itself or by a blank board.",
-                                        name),
-                            std::format("warning: the worker {0} has not come to this cluster; to "
-                                        "add it or a blank board: tripod "
-                                        "board replace {0}\n",
-                                        name));
+    context.warn(
+        std::format(
+            "the worker {} has not come to this cluster; replace it, by itself or by a blank board",
+            name),
+        {.remedies = {remedy::replace_board(name)}});
   }
   if (std::ranges::any_of(restored.boards, &Board::is_worker) &&
       std::ranges::any_of(request.settings, is_for_workers))
-    text += "warning: workers keep their settings; change them with `tripod config set`\n";
-  return text;
+    context.warn("workers keep their settings",
+                 {.remedies = {remedy::choose_setting("SECTION.KEY", "VALUE", "change them")}});
 }
 
 /// Where the cluster was when the backup was made.
@@ -239,14 +188,12 @@ Task<Result<Cluster>> find_targets(Context* context, const protocol::Restore* re
     co_return Cluster{.spares = found.spares, .foreign = found.foreign, .copies = found.boards};
   if (may_mean_copy(*context, *request) && !context->options.boards && found.has_quorum() &&
       !found.spares.empty())
-    co_return refuse(
-        {.field = "address",
-         .reason =
-             "The cluster of this backup still runs at these addresses. A copy needs other ones."},
-        "the cluster runs at these addresses. A copy needs another --address; to overwrite the "
-        "cluster, name its boards by --boards");
+    co_return refuse({.field = "address"},
+                     "the cluster runs at these addresses. A copy needs other ones; to overwrite "
+                     "the cluster, name its boards");
   if (found.doubt != Doubt::none)
     found = CO_TRY(co_await survey_without_doubt(context, Browse::always));
+  if (request->dry_run) co_return found;
   co_return co_await lock_boards(context, std::move(found), Browse::always);
 }
 
@@ -266,7 +213,7 @@ Task<std::optional<Board>> find_original(Context* context, const protocol::Resto
   co_return std::nullopt;
 }
 
-/// A copy must take nothing from its original. Returns a warning about what they still share.
+/// A copy must take nothing from its original. Returns a note about what they still share.
 Result<std::string> check_copy(const Context& context, const protocol::Restore& request,
                                const Site& site, const Origin& origin, const Board& original) {
   const std::string runs = std::format("the original cluster runs at {}", original.host);
@@ -274,28 +221,21 @@ Result<std::string> check_copy(const Context& context, const protocol::Restore& 
       context.expected_ids.contains(original.status.cluster_id) ||
       std::ranges::contains(recorded_boards(context) | std::views::values, original.address);
   if (is_its_folder)
-    return refuse({.reason = "The cluster of this backup still runs. Switch it off first."},
-                  "{}, and {} is its folder; a copy needs a new --dir", runs, context.home());
+    return refuse({.field = "dir"}, "{}, and this is its folder; a copy needs a new one", runs);
   if (!site.virtual_ip.empty() && site.virtual_ip == origin.virtual_ip)
-    return refuse(
-        {.field = "virtual-ip",
-         .reason = "The cluster of this backup still runs. A copy needs another virtual IP."},
-        "{} and has {}; expected another --virtual-ip", runs, site.virtual_ip);
+    return refuse({.field = "virtual-ip"}, "{} and has {}; a copy needs another virtual IP", runs,
+                  site.virtual_ip);
   Profile profile = site.profiles.front();
   TRY(assign_all(context, profile, request.settings));
   const node::Config config = TRY(site.profiles.front().config());
   if (!config.controller_manager.load_balancer_pool.empty() && !request.network.load_balancer_pool)
-    return refuse({.field = "load-balancer-pool",
-                   .reason = "The cluster of this backup still runs. A copy needs other addresses "
-                             "for applications."},
-                  "{} and announces its pool; expected another --load-balancer-pool", runs);
-  std::string warning = std::format(
-      "\nwarning: {}. The copy runs the same pods, with the same shares and credentials.", runs);
+    return refuse({.field = "load-balancer-pool"},
+                  "{} and announces its pool; a copy needs other addresses for applications", runs);
+  std::string note =
+      as_sentence(runs) + " The copy runs the same pods, with the same shares and credentials.";
   if (!TRY(profile.config()).backup.target.empty())
-    warning +=
-        std::format(" It writes backups of its own to {}, and removes none of the original's.",
-                    context.words("backup.target", "the same target"));
-  return warning;
+    note += " It writes backups of its own to the same target, and removes none of the original's.";
+  return note;
 }
 
 /// A DNS name leads to the original, so a copy is reached by its address.
@@ -316,81 +256,40 @@ Result<std::string> planned_id(const Profile& profile) {
   return std::format("{:016x}", plan.cluster);
 }
 
-SpareChoice spares_for_restore(const protocol::Restore& request, const Cluster& found,
-                               const std::vector<Member>& wanted) {
-  std::vector<std::string> absent;
-  for (const Member& member : wanted) {
-    if (!found.find(member.name)) absent.push_back(member.name);
-  }
-  return {
-      .with = request.with,
-      .remedies = {remedy::advice("switch on a board that is only off: " + join(absent, ", "))}};
-}
-
-/// If --with names fewer boards than are missing, the cluster comes back with fewer. Takes the
-/// others out of `site` and `wanted`, and returns them.
-Result<std::vector<Member>> leave_out_boards(const protocol::Restore& request, const Cluster& found,
-                                             Site& site, std::vector<Member>& wanted) {
-  if (!request.with) return {};
-  std::vector<Board> spares = TRY(chosen_spares(spares_for_restore(request, found, wanted), found));
-  std::vector<bool> has_board;
-  for (const Member& member : wanted) {
-    const auto has_address = [&](const Board& spare) {
-      return !spare.prefix_of(member.address).empty();
-    };
-    has_board.push_back(found.find(member.name) || std::erase_if(spares, has_address) > 0);
-  }
-  std::vector<Member> kept;
-  std::vector<Member> left_out;
-  std::vector<Profile> profiles;
-  for (std::size_t i = 0; i < wanted.size(); ++i) {
-    if (!has_board[i] && spares.empty()) {
-      left_out.push_back(wanted[i]);
-      continue;
-    }
-    if (!has_board[i]) spares.pop_back();
-    kept.push_back(wanted[i]);
-    kept.back().peer_url =
-        TRY(site.profiles[i].config()).etcd.options.initial_advertise_peer_urls[0];
-    profiles.push_back(site.profiles[i]);
-  }
-  if (left_out.empty()) return left_out;
-  if (kept.empty())
-    return refuse({.field = "with", .reason = "Choose at least one blank board."},
-                  "--with: expected at least one blank board");
-  if (!std::ranges::contains(kept, BoardRole::member, &Member::role))
-    return refuse(
-        {.field = "with"},
-        "only the witness would be restored, which serves no API; expected a board for {}",
-        left_out[0].name);
-  const auto balances = [](const Profile& profile) {
-    return profile.config()->has(node::Role::balancer);
-  };
-  if (site.virtual_ip.empty() && std::ranges::none_of(profiles, balances) &&
-      std::ranges::any_of(site.profiles, balances))
-    return refuse({.field = "with"}, "the cluster has no virtual IP, so it needs {}, at {}",
-                  left_out[0].name, left_out[0].address);
-  if (auto server = node::parse_endpoint(site.server);
-      server && std::ranges::contains(left_out, server->host, &Member::address)) {
-    const auto balancer = std::ranges::find_if(profiles, balances);
-    const Profile& entry = balancer == profiles.end() ? profiles.front() : *balancer;
-    server->host = TRY(entry.config()).address();
-    site.server = node::url_of(*server);
-  }
-  for (Profile& profile : profiles) TRY(set_members(profile, kept, "new"));
-  site.profiles = std::move(profiles);
-  wanted = std::move(kept);
-  return left_out;
-}
-
 struct RestorePlan {
   std::vector<Board> boards;  // in the order of the site's profiles
   std::vector<Member> left_out;
+  Plan plan = {};
 };
 
-Task<Result<RestorePlan>> agree_on_targets(Context* context, const protocol::Restore* request,
-                                           Backup* backup, const BackupSource* source,
-                                           const SavedVolumes* saved, Origin origin) {
+/// `facts` has the boards that were found, and the members of the backup.
+Task<Result<RestorePlan>> plan_for_boards(Context* context, const protocol::Restore* request,
+                                          Site* site, const BackupSource* source,
+                                          RestoreFacts facts, Origin origin) {
+  CO_TRY(choose_restore_targets(*request, *site, facts));
+  CO_TRY(check_own_board_votes(*context, facts.wanted, facts.boards));
+  if (const auto original = co_await find_original(context, request, &facts.found, origin)) {
+    facts.copy_note = CO_TRY(check_copy(*context, *request, *site, origin, *original));
+    CO_TRY(replace_server_name(*site));
+  }
+  facts.repository_targets = CO_TRY(repository_targets(*request, *source, facts.boards));
+  facts.unsaved_folders = co_await find_unsaved_folders(context, facts.found, source);
+  Plan plan = CO_TRY(plan_restore(facts));
+  for (const Member& member : facts.wanted)
+    CO_TRY(explain({.field = "address"},
+                   co_await check_address_free(context, member.address, facts.boards)));
+  if (site->virtual_ip != origin.virtual_ip)
+    CO_TRY(explain({.field = "virtual-ip"},
+                   co_await check_virtual_ip_free(context, site->virtual_ip, facts.boards)));
+  const std::string notice = console_notice(
+      *context, node::parse_endpoint(site->server).value_or(node::EtcdServer()).host);
+  if (!notice.empty()) plan.notes.emplace_back(trim(notice));
+  co_return RestorePlan{facts.boards, facts.left_out, std::move(plan)};
+}
+
+Task<Result<RestorePlan>> observe_restore(Context* context, const protocol::Restore* request,
+                                          Backup* backup, const BackupSource* source,
+                                          const SavedVolumes* saved, Origin origin) {
   std::vector<Member> wanted;
   std::vector<std::string> addresses;
   for (Profile profile : backup->site.profiles) {
@@ -402,51 +301,11 @@ Task<Result<RestorePlan>> agree_on_targets(Context* context, const protocol::Res
   }
   context->begin_step("Checking the boards");
   const Cluster found = CO_TRY(co_await find_targets(context, request, addresses));
-  for (const Board& board : found.boards) {
-    if (board.answers() && !board.is_removed && !board.is_worker() &&
-        !std::ranges::contains(wanted, board.name, &Member::name))
-      co_return refuse("{} is not in the backup; switch it off or reset it first", board.label());
-  }
-  const auto left_out = CO_TRY(leave_out_boards(*request, found, backup->site, wanted));
-  auto boards = CO_TRY(assign_boards(spares_for_restore(*request, found, wanted), found, wanted));
-  CO_TRY(check_own_board_votes(*context, wanted, boards));
-  std::string warning;
-  if (const auto original = co_await find_original(context, request, &found, origin)) {
-    warning = CO_TRY(check_copy(*context, *request, backup->site, origin, *original));
-    CO_TRY(replace_server_name(backup->site));
-  }
-  std::string plan = std::format("The cluster goes back to its state and settings of {}, on:",
-                                 to_rfc3339(backup->time));
-  for (std::size_t i = 0; i < wanted.size(); ++i) {
-    if (!boards[i].is_card() && boards[i].prefix_of(wanted[i].address).empty())
-      co_return refuse(
-          {.field = "address",
-           .reason = std::format("The machine for {} does not have the address {}. Enter the "
-                                 "address that the first machine has now.",
-                                 wanted[i].name, wanted[i].address)},
-          "{} does not have {}; give the present addresses by --address{}", wanted[i].name,
-          wanted[i].address,
-          found.spares.empty() ? "" : ", or a new --dir for a copy on the blank boards");
-    CO_TRY(explain({.field = "address"},
-                   co_await check_address_free(context, wanted[i].address, boards)));
-    plan += std::format("\n  {} at {}{}: {}", wanted[i].name, wanted[i].address,
-                        wanted[i].role == BoardRole::witness ? ", the witness" : "",
-                        describe(boards[i]));
-  }
-  for (const Member& member : left_out)
-    plan += std::format("\n  {} is left out. The cluster forgets it, and its copies of volumes",
-                        member.name);
-  if (backup->site.virtual_ip != origin.virtual_ip)
-    CO_TRY(explain({.field = "virtual-ip"},
-                   co_await check_virtual_ip_free(context, backup->site.virtual_ip, boards)));
-  if (found.has_quorum())
-    plan += "\nThese boards are a running cluster. It loses all changes since then.";
-  warning += console_notice(
-      *context, node::parse_endpoint(backup->site.server).value_or(node::EtcdServer()).host);
-  plan += CO_TRY(plan_for_repository(*request, *source, boards));
-  plan += co_await plan_for_unsaved_folders(context, found, source);
-  CO_TRY(co_await context->confirm_text(plan + plan_for_volumes(found, *saved) + warning));
-  co_return RestorePlan{std::move(boards), left_out};
+  const RestoreFacts facts{
+      .backup_time = backup->time, .saved = *saved, .found = found, .wanted = wanted};
+  auto plan = co_await plan_for_boards(context, request, &backup->site, source, facts, origin);
+  if (!plan) co_return offer_recovery(found, plan.error());
+  co_return plan;
 }
 
 /// A board that has settings keeps those about its own hardware.
@@ -468,6 +327,11 @@ Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore*
                                       std::vector<Board> boards, std::string kubeconfig) {
   const os::World& world = context->world;
   const std::string home = context->home();
+  context->begin_work(
+      "restore",
+      {.description =
+           "the restore is incomplete, so the boards may not agree on the cluster's state",
+       .remedies = {remedy::advice("run it again to finish it")}});
   CO_TRY(backup->authorities.write(world, home + "/pki/"));
   Profile first = backup->site.profiles.front();
   CO_TRY(assign_all(*context, first, request->settings));
@@ -507,22 +371,19 @@ Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore*
   co_return co_await start_together(context, std::move(changes));
 }
 
-/// Returns how to add them again.
-Task<Result<std::string>> forget_boards(Context* context, const Cluster* restored,
-                                        std::vector<Member> left_out) {
-  std::string text;
+Task<Result<>> forget_boards(Context* context, const Cluster* restored,
+                             std::vector<Member> left_out) {
   for (const Member& member : left_out) {
     const Session session = CO_TRY(restored->api(*context));
     CO_TRY(co_await remove_node(session, member.name));
-    text += closing_warning(
-        *context, std::format("{} was left out. You can add a blank board later.", member.name),
-        std::format(
-            "To add {0} again, start a blank board and run: tripod board replace {0} --address "
-            "{1}{2}\n",
-            member.name, member.address,
-            member.role == BoardRole::witness ? " --role witness" : ""));
+    protocol::ReplaceBoard replacement{.board = member.name, .address = member.address};
+    if (member.role == BoardRole::witness) replacement.role = member.role;
+    context->warn(
+        member.name + " was left out",
+        {.remedies = {
+             remedy::ready_to_run(replacement, "add it again").after("once a blank board runs")}});
   }
-  co_return text;
+  co_return Result<>{};
 }
 
 /// The target may have a newer backup by the time that the restore is resumed.
@@ -559,7 +420,7 @@ RestorePlan recall_plan(const Context& context, Site& site) {
 
 Command restore(Context* context, protocol::Restore request) {
   if (context->options.dir.value_or("").empty())
-    co_return refuse("--dir: expected the folder for the cluster's keys");
+    co_return refuse({.field = "dir"}, "expected the folder for the cluster's keys");
   const os::World& world = context->world;
   const std::string home = context->home();
   const std::string passphrase =
@@ -585,6 +446,9 @@ Command restore(Context* context, protocol::Restore request) {
     return json::Object{{"server", site.server}, {"kubeconfig", home + "/admin.conf"}};
   };
   if (request.keys_only) {
+    if (request.dry_run)
+      co_return dry_run_output({.action = "This writes the backup's CAs and a new kubeconfig into "
+                                          "the folder, and changes no board."});
     CO_TRY(backup.authorities.write(world, home + "/pki/"));
     CO_TRY(restore_local_ca(*context, site.profiles, /*must_exist=*/false));
     CO_TRY(write_kubeconfig(*context, kubeconfig));
@@ -594,7 +458,10 @@ Command restore(Context* context, protocol::Restore request) {
   RestorePlan plan = recall_plan(*context, site);
   const bool is_resumed = !plan.boards.empty();
   if (!is_resumed) {
-    plan = CO_TRY(co_await agree_on_targets(context, &request, &backup, &source, &saved, origin));
+    plan = CO_TRY(co_await observe_restore(context, &request, &backup, &source, &saved, origin));
+    context->confirmed_id.clear();  // the restore makes a new one
+    if (request.dry_run) co_return dry_run_output(plan.plan);
+    CO_TRY(co_await context->confirm(plan.plan));
     CO_TRY(save_plan(*context, request, plan, site, source));
   }
   if (context->admin.server != site.server) kubeconfig = CO_TRY(log_in_with(*context, backup));
@@ -606,14 +473,15 @@ Command restore(Context* context, protocol::Restore request) {
   CO_TRY(co_await announce(context, &restored, &site));
   restored = co_await wait_for_workers(context, std::move(restored));
   Output output{
-      context->words(
-          std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
-                      site.server, home),
-          "The cluster is restored.\n"),
+      context->checkpoint.is_on_board()
+          ? "The cluster is restored.\n"
+          : std::format("The cluster is restored at {}.\n  export KUBECONFIG={}/admin.conf\n",
+                        site.server, home),
       result()};
-  output.text +=
-      warn_of_old_secrets(*context, source) + warn_about_workers(*context, request, restored);
-  output.text += CO_TRY(co_await forget_boards(context, &restored, plan.left_out));
+  warn_of_old_secrets(*context, source);
+  warn_about_workers(*context, request, restored);
+  CO_TRY(co_await forget_boards(context, &restored, plan.left_out));
+  context->end_work("restore");
   co_return co_await restore_volumes({context, &restored, &source, &reader, saved, plan.left_out,
                                       std::move(output), request.no_volumes, request.keep_folders,
                                       request.with.has_value()});

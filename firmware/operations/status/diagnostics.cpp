@@ -6,6 +6,7 @@
 #include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/status/plans.h"
 #include "firmware/operations/status/summary.h"
 #include "platform/archive/small_tar.h"
 #include "platform/base/human_size.h"
@@ -81,8 +82,9 @@ void redact_strings(json::Value& value, const std::set<std::string>& secrets) {
 Command logs(Context* context, protocol::ShowLogs request) {
   const bool previous = request.previous;
   if (request.changes + previous + request.follow > 1 || (request.changes && request.kernel))
-    co_return refuse({.field = "changes", .reason = "Choose one kind of log."},
-                     "--changes stands alone, and --previous cannot be followed");
+    co_return refuse({.field = request.changes ? "changes" : "previous"},
+                     "expected one kind of log; only the present one of the server or the kernel "
+                     "can be followed");
   const auto tail =
       static_cast<std::size_t>(std::min(request.tail.value_or(log_lines_max), log_lines_max));
   const char* source = request.changes  ? "changes"
@@ -94,12 +96,13 @@ Command logs(Context* context, protocol::ShowLogs request) {
   std::string text = last_lines(text_at(last, "text"), tail);
   if (text_at(last, "text").empty()) context->progress(board.label() + ": that log is empty");
   if (!request.follow) co_return Output{text, json::Object{{"text", text}}};
-  for (bool connected = true; context->console.is_open();) {
+  bool connected = true;
+  for (Wait wait(*context); context->console.is_open(); wait.restart()) {
     if (!text.empty())
       context->console.write(context->options.output == protocol::OutputFormat::json
                                  ? json::serialize(json::Object{{"text", text}}) + "\n"
                                  : printable(text));
-    CO_TRY(co_await context->pause());
+    CO_TRY(co_await wait.next());
     auto more = co_await call(context, board,
                               std::format("{}&run={}&after={}", query, text_at(last, "run"),
                                           json::get_int(last, "next").value_or(0)));
@@ -127,17 +130,15 @@ Command disk_remove(Context* context, protocol::RemoveFromDisk request) {
   const std::string& path = request.path;
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   const Board board = CO_TRY(explain({.field = "BOARD"}, cluster.find(request.board)));
-  const std::string claims = co_await name_claims_below(context, cluster, board.name, path);
-  CO_TRY(co_await context->confirm_text(
-      std::format("This deletes {} on {} for good.{}", path, board.label(), claims)));
+  const Plan claims = co_await losses_below(context, cluster, board.name, path);
+  const Plan plan = CO_TRY(plan_disk_removal(board, path, claims));
+  if (request.dry_run) {
+    context->confirmed_id.clear();
+    co_return dry_run_output(plan);
+  }
+  CO_TRY(co_await context->confirm(plan));
   context->begin_step("Deleting the data");
-  const auto removed = co_await call(context, board, "DELETE " + disk_query(path));
-  if (!removed && removed.error() == ErrorCode::invalid)
-    co_return explain({.field = "PATH",
-                       .reason = "That cannot be deleted. Choose something inside the folders of "
-                                 "volumes or pods, or an old copy of data."},
-                      removed.error());
-  CO_TRY(removed);
+  CO_TRY(explain({.field = "PATH"}, co_await call(context, board, "DELETE " + disk_query(path))));
   co_return Output{std::format("{}: removed {}\n", board.label(), path)};
 }
 
@@ -147,8 +148,7 @@ Command support(Context* context, protocol::SaveSupportArchive request) {
       request.file.value_or("tripod-support-" + https::compact_time(now) + ".tar.gz");
   Cluster cluster = CO_TRY(co_await observe_cluster(context));
   co_await add_claim_folders(context, &cluster);
-  if (context->world.storage.exists(file))
-    CO_TRY(co_await context->confirm_text("This overwrites " + file + "."));
+  if (context->world.storage.exists(file)) CO_TRY(co_await context->confirm(plan_overwrite(file)));
   const std::string server_error = co_await probe_server(context, &cluster);
   std::map<std::string, json::Value> parts = {
       {"status.json", status_report(*context, cluster, server_error).json}};
@@ -183,7 +183,7 @@ Command support(Context* context, protocol::SaveSupportArchive request) {
   const Bytes tar = CO_TRY(archive::write_tar(files, now));
   CO_TRY(context->world.storage.replace_file(file, archive::gzip(tar), 0600));
   co_return Output{
-      context->words(file + ": saved", "The archive is ready") +
+      (context->checkpoint.is_on_board() ? "The archive is ready" : file + ": saved") +
           ". It has names, addresses and event messages: look before you publish it.\n",
       json::Object{{"file", file}}};
 }

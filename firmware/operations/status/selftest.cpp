@@ -3,7 +3,9 @@
 
 #include <algorithm>
 
+#include "firmware/operations/apps/apps.h"
 #include "firmware/operations/operations.h"
+#include "firmware/operations/status/plans.h"
 #include "firmware/operations/status/selftest_findings.h"
 
 namespace tripod::operations {
@@ -38,17 +40,12 @@ struct Selftest {
   std::vector<Finding> findings = {};
   std::string resumed_test = {};  // whose reset has interrupted this job
 
-  void add(Finding finding) {
-    if (!context->console.is_page()) finding.message += finding.hint;
-    findings.push_back(std::move(finding));
-  }
+  void add(Finding finding) { findings.push_back(std::move(finding)); }
 };
 
 Task<Result<SelftestReport>> fetch_measurements(Context* context, Board board, bool with_disk) {
   const auto reply =
       co_await call(context, board, "POST /v1/selftest", json::Object{{"disk", with_disk}});
-  if (!reply && reply.error() == ErrorCode::not_found)
-    co_return refuse("{} has an older release; update it first", board.label());
   SelftestReport report;
   json::read_fields(CO_TRY(reply), report);
   co_return report;
@@ -80,7 +77,8 @@ Result<> write_report(const Selftest& test) {
       0644);
 }
 
-Finding judge_reset(PowerAction action, const SelftestReport& before, const SelftestReport& after) {
+Finding judge_reset(const std::string& board, PowerAction action, const SelftestReport& before,
+                    const SelftestReport& after) {
   if (action == PowerAction::test_watchdog) {
     if (after.reset_test == ResetTest::watchdog_waiting)
       return {"watchdog", Verdict::ok, "it has reset the board when nobody fed it"};
@@ -88,8 +86,11 @@ Finding judge_reset(PowerAction action, const SelftestReport& before, const Self
             "it did not reset the board, so a board that hangs needs its plug pulled"};
   }
   if (after.reset_test != ResetTest::fallback_started)
-    return {"fallback", Verdict::unfit, "the other slot did not start, so updates will fail",
-            "; see `tripod logs BOARD --previous`"};
+    return {"fallback",
+            Verdict::unfit,
+            "the other slot did not start, so updates will fail",
+            {remedy::ready_to_run(protocol::ShowLogs{.board = board, .previous = true},
+                                  "show the log before the reset")}};
   if (after.slot != before.slot)
     return {"fallback", Verdict::unfit, "the board has stayed in the slot that panicked"};
   return {
@@ -113,54 +114,48 @@ Task<Result<Board>> reset_under_test(Selftest* test, std::string name, PowerActi
                                    test->request->overrides);
 }
 
-std::string reason_for(const Context& context, const ExplanationScope& explanations,
-                       const Error& error) {
-  return context.words(error.message, explanations.find(error).reason);
-}
-
 /// False if no further restart is to be tried.
 Task<bool> test_reset(Selftest* test, std::string name, PowerAction action) {
   Context* context = test->context;
   context->progress(std::format("{}: testing the {}", test->board.label(), name));
-  ExplanationScope explanations;
   const auto back = co_await reset_under_test(test, name, action);
   if (!back) {
     const bool is_gone = !(co_await inspect(context, test->board.host)).answers();
-    test->add({name, is_gone ? Verdict::unfit : Verdict::not_tried,
-               is_gone ? "the board has not come back; switch it off and on"
-                       : reason_for(*context, explanations, back.error())});
+    test->add(
+        {name, is_gone ? Verdict::unfit : Verdict::not_tried,
+         is_gone ? "the board has not come back; switch it off and on" : back.error().message});
     co_return false;
   }
   test->board = *back;
   const auto after = co_await fetch_measurements(context, test->board, false);
-  test->add(after ? judge_reset(action, test->report, *after)
+  test->add(after ? judge_reset(test->board.name, action, test->report, *after)
                   : Finding{name, Verdict::not_tried, after.error().message});
   co_return after.has_value();
 }
 
-Task<Result<>> prepare_restarts(Selftest* test) {
+Task<Result<Plan>> observe_resets(Context* context, const Cluster* cluster, Board board,
+                                  const protocol::RunSelftest* request) {
+  Plan plan = CO_TRY(plan_resets(*cluster, board, *request));
+  plan.add((co_await foresee_pauses(context, cluster, {board.name}, request->drain)).plan);
+  co_return plan;
+}
+
+Task<Result<>> prepare_restarts(Selftest* test, const Cluster* found) {
   Context* context = test->context;
-  if (!test->board.is_card()) co_return refuse("its own operating system is in charge of that");
-  if (test->request->no_reboot)
-    co_return refuse({.reason = "you chose not to reset the board"}, "--no-reboot was given");
-  const std::string question =
-      context->words(describe_findings(test->findings) + "\n", "") +
-      std::format(
-          "The tests of watchdog and fallback drain {} and reset it twice. If one fails, you may "
-          "have to switch the board off and on.",
-          test->board.label());
-  if (test->resumed_test.empty() && !co_await context->confirm_text(question))
-    co_return refuse({.reason = "you chose not to reset the board"},
-                     "they reset the board; answer yes, or add --yes");
+  if (test->resumed_test.empty()) {
+    const Plan plan = CO_TRY(co_await observe_resets(context, found, test->board, test->request));
+    context->progress(describe_findings(test->findings));
+    if (!co_await context->confirm(plan))
+      co_return refuse("they reset the board, and the answer was not yes");
+  }
   const Cluster cluster = CO_TRY(co_await lock_cluster(context));
   test->board = CO_TRY(cluster.find(test->request->board));
   co_return Result<>{};
 }
 
-Task<void> test_resets(Selftest* test) {
+Task<void> test_resets(Selftest* test, const Cluster* cluster) {
   const SelftestReport& report = test->report;
-  ExplanationScope explanations;
-  Result<> may_restart = co_await prepare_restarts(test);
+  Result<> may_restart = co_await prepare_restarts(test, cluster);
   for (const auto& [name, action] : {std::pair("watchdog", PowerAction::test_watchdog),
                                      std::pair("fallback", PowerAction::test_fallback)}) {
     if (std::ranges::contains(test->findings, name, &Finding::test)) continue;
@@ -170,24 +165,22 @@ Task<void> test_resets(Selftest* test) {
     } else if (action == PowerAction::test_fallback && !report.slot_problem.empty()) {
       test->add({name, Verdict::unfit, "it takes no updates: " + report.slot_problem});
     } else if (!may_restart) {
-      test->add({name, Verdict::not_tried,
-                 reason_for(*test->context, explanations, may_restart.error())});
+      test->add({name, Verdict::not_tried, may_restart.error().message});
     } else if (!co_await test_reset(test, name, action)) {
       may_restart = refuse("the test before it has not ended");
     }
   }
 }
 
-Task<Result<std::string>> choose_report_file(Context* context, std::optional<std::string> named,
-                                             std::string board) {
-  if (context->checkpoint.is_on_board()) co_return "";
+Result<std::string> choose_report_file(const Context& context,
+                                       const std::optional<std::string>& named,
+                                       const std::string& board) {
+  if (context.checkpoint.is_on_board()) return "";
   std::string file = named.value_or(std::format("tripod-selftest-{}.txt", board));
-  if (context->world.storage.list(file))
-    co_return refuse("{} is a folder; expected the name of a file", file);
-  CO_TRY(context->world.storage.list(management::folder_of(file)));
-  if (named && context->world.storage.exists(file))
-    CO_TRY(co_await context->confirm_text("This overwrites " + file + "."));
-  co_return file;
+  if (context.world.storage.list(file))
+    return refuse("{} is a folder; expected the name of a file", file);
+  TRY(context.world.storage.list(management::folder_of(file)));
+  return file;
 }
 
 /// After any other interruption than its own reset, a job begins anew.
@@ -205,9 +198,7 @@ Task<Result<>> measure_or_recall(Selftest* test) {
   context->begin_step("Measuring disk, network, clock and sensors");
   context->progress(test->board.label() + ": measuring");
   test->report = CO_TRY(co_await fetch_measurements(context, test->board, true));
-  const std::string reference_clock = context->words("yours", "that of the console's board");
-  for (Finding& finding : judge_measurements(test->board, test->report, reference_clock))
-    test->add(std::move(finding));
+  test->findings = judge_measurements(test->board, test->report);
   co_return Result<>{};
 }
 
@@ -216,28 +207,52 @@ Task<Result<>> measure_or_recall(Selftest* test) {
 Command selftest(Context* context, protocol::RunSelftest request) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   const Board board = CO_TRY(explain({.field = "BOARD"}, cluster.find(request.board)));
-  const std::string file =
-      CO_TRY(co_await choose_report_file(context, request.file, board.label()));
+  // The route came with the same release as jobs.
+  if (!board.status.has(protocol::Capability::jobs))
+    co_return refuse({.remedies = {remedy::update()}}, "{} has an older release; update it first",
+                     board.label());
+  const std::string file = CO_TRY(choose_report_file(*context, request.file, board.label()));
+  const bool overwrites = request.file && context->world.storage.exists(file);
+  if (request.dry_run) {
+    context->confirmed_id.clear();
+    const Result<Plan> resets = co_await observe_resets(context, &cluster, board, &request);
+    Plan plan = resets ? *resets
+                       : Plan{.action = std::format("This measures {}, and does not reset it: {}.",
+                                                    board.label(), resets.error().message)};
+    if (overwrites) plan.add(plan_overwrite(file));
+    co_return dry_run_output(plan);
+  }
+  if (overwrites) CO_TRY(co_await context->confirm(plan_overwrite(file)));
   Selftest test{context, &request, board, {}, file};
   CO_TRY(co_await measure_or_recall(&test));
   CO_TRY(write_report(test));  // before a restart, too
-  co_await test_resets(&test);
+  co_await test_resets(&test, &cluster);
+  // A cancelled call looks like a board that has not come back.
+  if ((co_await async::current_scope()).cancelled())
+    co_return fail(ErrorCode::cancelled, "interrupted");
   CO_TRY(write_report(test));
   const bool is_unfit = std::ranges::contains(test.findings, Verdict::unfit, &Finding::verdict);
-  if (context->checkpoint.is_on_board()) {
-    co_return Output{
-        board.label() + (is_unfit ? " is not fit for the cluster." : " has failed no test."),
-        json::Object{{"board", board.name},
-                     {"fit", !is_unfit},
-                     {"findings", json::write_fields(test.findings)}}};
+  Output output{
+      .json = json::Object{{"board", board.name}, {"findings", json::write_fields(test.findings)}}};
+  for (const Finding& finding : test.findings) {
+    for (const Remedy& each : finding.remedies) {
+      if (!std::ranges::contains(output.remedies, each.text(), &Remedy::text))
+        output.remedies.push_back(each);
+    }
   }
-  co_return Output{
-      std::format("{}\nThe report is {}. It may have addresses and serial numbers, but has no keys "
-                  "or passwords.\n",
-                  describe_findings(test.findings), file),
-      json::Object{
-          {"board", board.name}, {"report", file}, {"findings", json::write_fields(test.findings)}},
-      is_unfit ? 1 : 0};
+  if (file.empty()) {
+    output.text =
+        board.label() + (is_unfit ? " is not fit for the cluster." : " has failed no test.");
+    output.json.get_object()["fit"] = !is_unfit;
+    co_return output;
+  }
+  output.text = std::format(
+      "{}\nThe report is {}. It may have addresses and serial numbers, but has no keys or "
+      "passwords.\n",
+      describe_findings(test.findings), file);
+  output.json.get_object()["report"] = file;
+  output.exit_code = is_unfit ? 1 : 0;
+  co_return output;
 }
 
 }  // namespace tripod::operations

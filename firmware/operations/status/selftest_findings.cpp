@@ -39,11 +39,12 @@ Finding judge_syncs(const SelftestReport& report) {
 
 Finding judge_flushes(const Board& board, const SelftestReport& report) {
   if (!board.status.disk.unflushed_usb_device.empty())
-    return {"flushes", Verdict::warning,
+    return {"flushes",
+            Verdict::warning,
             "the USB disk reports no write cache, and gets no flushes. If it has one, a power cut "
             "can lose "
             "synced writes",
-            "; `tripod status` has the cure"};
+            {remedy::show_status()}};
   if (report.write_cache.empty() || report.sync_ms.empty())
     return {"flushes", Verdict::not_tried, "the data directory is on no disk that reports them"};
   if (report.write_cache != "write back")
@@ -78,19 +79,19 @@ Finding judge_peers(const Board& board) {
                         board.status.stalls.count, board.status.stalls.last_time)};
   if (board.is_worker()) {
     if (board.is_ready()) return {"network", Verdict::ok, "it reaches the cluster"};
-    return {"network", Verdict::warning, "its server is not ready", "; see `tripod status`"};
+    return {"network", Verdict::warning, "its server is not ready", {remedy::show_status()}};
   }
   if (board.has_leader()) return {"network", Verdict::ok, "its etcd member has a leader"};
-  return {"network", Verdict::warning, "its etcd member has no leader", "; see `tripod status`"};
+  return {"network", Verdict::warning, "its etcd member has no leader", {remedy::show_status()}};
 }
 
-Finding judge_clock(const Board& board, const SelftestReport& report, std::string_view reference) {
+Finding judge_clock(const Board& board, const SelftestReport& report) {
   const std::string figures =
-      std::format("it differs from {} by {} s{}", reference, board.clock_offset_s,
+      std::format("it differs from the tester's by {} s{}", board.clock_offset_s,
                   report.clock.empty() ? "" : "; " + report.clock);
   if (std::chrono::abs(std::chrono::seconds(board.clock_offset_s)) > health::clock_offset_max)
-    return {"clock", Verdict::unfit, figures + ". Give the board a time server",
-            ", or check your own clock"};
+    return {"clock", Verdict::unfit,
+            figures + ". Give the board a time server, or check that clock"};
   return {"clock", Verdict::ok, figures};
 }
 
@@ -109,12 +110,11 @@ Finding judge_sensors(const protocol::Status& status) {
 
 }  // namespace
 
-std::vector<Finding> judge_measurements(const Board& board, const SelftestReport& report,
-                                        std::string_view reference_clock) {
+std::vector<Finding> judge_measurements(const Board& board, const SelftestReport& report) {
   std::vector<Finding> findings{judge_syncs(report), judge_flushes(board, report)};
   for (const protocol::LinkReport& link : report.links) findings.push_back(judge_link(link));
-  findings.insert(findings.end(), {judge_peers(board), judge_clock(board, report, reference_clock),
-                                   judge_sensors(board.status)});
+  findings.insert(findings.end(),
+                  {judge_peers(board), judge_clock(board, report), judge_sensors(board.status)});
   return findings;
 }
 

@@ -12,7 +12,7 @@ struct Finding {
   std::string test;
   Verdict verdict = Verdict::ok;
   std::string message;
-  std::string hint = {};  // follows the message on the command line
+  std::vector<Remedy> remedies = {};
 
   static void fields(auto& self, auto visit) {
     visit("test", self.test);
@@ -24,8 +24,7 @@ constexpr std::array<std::string_view, 4> names_of(Finding::Verdict) {
   return {"ok", "not tried", "warning", "UNFIT"};
 }
 
-/// Of disk, network, clock and sensors. `reference_clock` names the clock of whoever has asked.
-std::vector<Finding> judge_measurements(const Board& board, const protocol::SelftestReport& report,
-                                        std::string_view reference_clock = "yours");
+/// Of disk, network, clock and sensors.
+std::vector<Finding> judge_measurements(const Board& board, const protocol::SelftestReport& report);
 
 }  // namespace tripod::operations

@@ -126,14 +126,17 @@ bool is_quorum_doubtful(const Cluster& cluster) {
 }
 
 /// Boards of release 0.3.0 report neither Nodes nor keys, but their API tells an administrator.
+/// Boards report both since they can test alerts.
 Task<void> add_report_of_older_server(const Context* context, Board* board) {
   const auto session = api_of(*context, *board);
-  if (board->status.alerts || !board->has_leader() || board->host.contains('%') || !session)
+  if (board->status.has(protocol::Capability::alert_tests) || !board->has_leader() ||
+      board->host.contains('%') || !session)
     co_return;
   const std::string shared = board->member().virtual_ip;
   protocol::ServerReport& report = board->status.server.emplace();
   report.holds_virtual_ip = !board->prefix_of(shared.substr(0, shared.find('/'))).empty();
-  if (const auto found = co_await ask(*session, "GET", "/encryption/v1/unreadable", {}))
+  kube::Client client = session->client();
+  if (const auto found = co_await client.get_raw("/encryption/v1/unreadable"))
     json::read_fields(*found, report.unreadable);
   if (!board->leads()) co_return;
   if (const auto nodes = co_await summarize(*session, "nodes"))
@@ -144,9 +147,8 @@ Task<void> add_report_of_older_server(const Context* context, Board* board) {
 
 Command status(Context* context, protocol::ShowStatus) {
   Cluster cluster = CO_TRY(co_await observe_cluster(context));
-  const MonotonicTime deadline = context->world.clock.now() + quorum_timeout;
-  while (is_quorum_doubtful(cluster) && context->world.clock.now() < deadline) {
-    CO_TRY(co_await context->pause());
+  for (Wait wait(*context, quorum_timeout); is_quorum_doubtful(cluster);) {
+    if (!CO_TRY(co_await wait.next())) break;
     if (auto later = co_await observe_cluster(context)) cluster = std::move(*later);
   }
   const std::string server_error = co_await probe_server(context, &cluster);

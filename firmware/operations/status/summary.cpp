@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/admin/context.h"
+#include "firmware/kube/client/pager.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations {
@@ -49,17 +50,19 @@ json::Object summarize_item(std::string_view kind, const json::Value& item) {
 }
 
 Task<Result<json::Value>> summarize(Session session, std::string kind) {
+  CHECK(kind == "nodes" || kind == "pods" || kind == "events", kind);
+  const kube::Resource resource = kind == "nodes"  ? resources::nodes
+                                  : kind == "pods" ? resources::pods
+                                                   : resources::events;
+  kube::Client client = session.client();
+  kube::Pager pager(client, resource, "");
   json::Array rows;
-  std::string next;
-  do {
-    const json::Value page = CO_TRY(co_await ask(
-        session, "GET",
-        std::format("/api/v1/{}?limit=250&continue={}", kind, http::percent_encode(next)), {}));
-    for (const json::Value& item : json::items_of(page, "items"))
-      rows.push_back(summarize_item(kind, item));
-    next = text_at(page, "metadata", "continue");
-  } while (!next.empty() && rows.size() < summary_items_max);
-  co_return json::Object{{"items", std::move(rows)}, {"truncated", !next.empty()}};
+  while (CO_TRY(co_await pager.next())) {
+    if (rows.size() >= summary_items_max)
+      co_return json::Object{{"items", std::move(rows)}, {"truncated", true}};
+    for (const json::Value& item : pager.items()) rows.push_back(summarize_item(kind, item));
+  }
+  co_return json::Object{{"items", std::move(rows)}, {"truncated", false}};
 }
 
 }  // namespace tripod::operations

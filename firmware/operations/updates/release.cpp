@@ -6,7 +6,6 @@
 #include "platform/archive/xz.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
-#include "platform/linux/files/file_reader.h"
 
 namespace tripod::operations {
 namespace {
@@ -116,7 +115,7 @@ bool is_release(os::Storage& storage, const std::string& path) {
 Result<std::vector<ReleaseImage>> find_release_images(os::Storage& storage,
                                                       const std::string& path) {
   const auto listed = storage.list(path);
-  if (!listed) TRY(linux_os::open_file(path));
+  if (!listed) TRY(storage.open_file(path));
   const std::string folder = listed ? path : management::folder_of(path);
   std::optional<Bytes> sums;
   if (listed || storage.exists(folder + "/SHA256SUMS")) {
@@ -137,8 +136,8 @@ Result<std::vector<ReleaseImage>> find_release_images(os::Storage& storage,
   return images;
 }
 
-Result<Bytes> read_boot_slot(const ReleaseImage& image) {
-  const auto file = TRY(linux_os::open_file(image.path));
+Result<Bytes> read_boot_slot(os::Storage& storage, const ReleaseImage& image) {
+  const auto file = TRY(storage.open_file(image.path));
   Sha256 packed;
   Sha256 unpacked;
   SlotCutter cutter;

@@ -22,7 +22,7 @@ bool is_release(os::Storage& storage, const std::string& path);
 Result<std::vector<ReleaseImage>> find_release_images(os::Storage& storage,
                                                       const std::string& path);
 /// The image's boot slot. Fails unless the whole image matches its checksums.
-Result<Bytes> read_boot_slot(const ReleaseImage& image);
+Result<Bytes> read_boot_slot(os::Storage& storage, const ReleaseImage& image);
 /// The same for the content of an .img.xz that has been verified.
 Result<Bytes> unpack_boot_slot(BytesView packed);
 

@@ -26,23 +26,16 @@ Task<https::Outgoing> outgoing_of_cluster(Context* context, const Cluster* clust
 Task<Result<boards::ReleaseIndex>> fetch_index_of_update(Context* context,
                                                          const management::Channel* channel) {
   const std::string begun = text_at(context->checkpoint.recall("release"));
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
   auto index = co_await management::fetch_release_index(context->world, channel);
-  while (!index && !begun.empty() && context->world.clock.now() < deadline) {
-    CO_TRY(co_await async::sleep_for(context->world.clock, index_retry_delay));
+  for (Wait wait(*context, context->timeout, index_retry_delay); !index && !begun.empty();) {
+    if (!CO_TRY(co_await wait.next())) break;
     index = co_await management::fetch_release_index(context->world, channel);
   }
   if (!index && index.error() == ErrorCode::denied && channel->keys.size() > 1)
-    index.error().message +=
-        "; the boards have different release keys, and --key can name the right one";
-  if (!index) {
-    const char* what = index.error() == ErrorCode::denied
-                           ? "The release at this address cannot be trusted"
-                           : "No release could be read at this address";
-    co_return explain(
-        {.field = update_source_field, .reason = std::format("{}. The log has the reason.", what)},
-        index.error());
-  }
+    co_return refuse({.field = "key"},
+                     "{}; the boards have different release keys, so name the right one",
+                     index.error().message);
+  if (!index) co_return explain({.field = update_source_field}, index.error());
   const std::string release = std::format("tripod {} (build {})", index->version, index->build);
   if (!begun.empty() && begun != release)
     co_return refuse("the channel has changed to {} meanwhile; start the update again", release);
@@ -62,7 +55,7 @@ Task<Result<SignedRelease>> SignedRelease::open(Context* context, const Cluster*
       context->world.board, co_await outgoing_of_cluster(context, cluster));
   if (request->key) {
     const auto key = management::read_release_key(context->world.storage, *request->key);
-    if (!key) co_return wrap("--key " + *request->key, key.error());
+    if (!key) co_return explain({.field = "key"}, wrap(*request->key, key.error()).error());
     channel.keys.insert(*key);
   }
   for (const Board& board : cluster->boards) {
@@ -74,11 +67,9 @@ Task<Result<SignedRelease>> SignedRelease::open(Context* context, const Cluster*
   }
   if (channel.keys.empty())
     co_return refuse(
-        {.field = update_source_field,
-         .reason = "The boards lack the publisher's key, so they cannot verify a download. Upload "
-                   "the release's files instead."},
-        "no board has named a release key; get release.pub from the publisher, and give it by "
-        "--key");
+        {.field = "key", .remedies = {remedy::update().after("if you have the release's files")}},
+        "no board has named a release key, so a download cannot be verified; get that key from the "
+        "publisher");
   release.index_ = CO_TRY(co_await fetch_index_of_update(context, &channel));
   co_return release;
 }
@@ -100,14 +91,10 @@ Result<bool> SignedRelease::is_needed_by(const std::vector<update::BoardStatus>&
   for (const update::BoardStatus& card : cards) {
     if (std::is_lt(
             boards::compare_releases(index_.version, index_.build, card.version, card.build))) {
-      return refuse(
-          {.field = update_source_field,
-           .reason = std::format("That release is older than the one that {} runs. To go back to "
-                                 "it, upload its files.",
-                                 card.name)},
-          "that release is older than tripod {} (build {}), which {} runs; to go back to it, "
-          "download its files and name their folder",
-          card.version, card.build, card.name);
+      return refuse({.field = update_source_field},
+                    "that release is older than tripod {} (build {}), which {} runs; to go back to "
+                    "it, download its files and update from those",
+                    card.version, card.build, card.name);
     }
     const Result<> fits =
         boards::check_update_fits({card.board, index_.version}, card.board, card.version);
@@ -129,15 +116,12 @@ Task<Result<Bytes>> SignedRelease::download_boot_slot(Context* context,
       [context, size](std::size_t bytes) {
         context->console.advance_step(bytes, size, ProgressUnit::bytes);
       });
-  const Bytes packed = CO_TRY(
-      explain({.reason = "The download has failed. The log has the reason."}, std::move(received)));
+  const Bytes packed = CO_TRY(std::move(received));
   context->begin_step("Checking the image for " + image->manifest.board);
-  auto slot = co_await async::run_on(context->world.storage_lane, [&]() -> Result<Bytes> {
+  co_return co_await async::run_on(context->world.storage_lane, [&]() -> Result<Bytes> {
     if (to_hex(sha256(packed)) == image->packed_sha256) return unpack_boot_slot(packed);
     return refuse("{} is not the file that was signed; no board was changed", image->path);
   });
-  co_return explain({.reason = "The downloaded image is damaged. No board was changed."},
-                    std::move(slot));
 }
 
 }  // namespace tripod::operations

@@ -9,6 +9,7 @@
 #include "firmware/operations/updates/notes/preflight.h"
 #include "firmware/operations/updates/signed_release.h"
 #include "firmware/operations/updates/update_file.h"
+#include "firmware/operations/updates/update_plan.h"
 #include "firmware/update/rollout.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
@@ -24,9 +25,9 @@ Result<os::Address> parse_board(const std::string& text) {
                                   std::format("[{}]:{}", text, default_api_port)}) {
     if (auto address = os::parse_address(form)) return *address;
   }
-  return refuse(
-      "--boards \"{}\": expected an IP address, for example 192.168.1.11 or 192.168.1.11:6444",
-      text);
+  return refuse({.field = "boards"},
+                "\"{}\": expected an IP address, for example 192.168.1.11 or 192.168.1.11:6444",
+                text);
 }
 
 /// The cluster does not publish witnesses and workers.
@@ -39,8 +40,7 @@ void add_unpublished(const Context& context, const Cluster& cluster,
     if (board.is_card()) {
       servers.push_back({board.address, board.status.api_port});
     } else if (board.answers()) {
-      context.note(board.name + " is no card, and is left out; its own system updates it",
-                   board.name + " is left out, because its own system updates it.");
+      context.warn(board.name + " is no card, and is left out; its own system updates it");
     } else {
       context.warn(std::format("{} does not answer, and is left out", board.name));
     }
@@ -61,10 +61,9 @@ Task<Result<std::vector<os::Address>>> choose_servers(Context* context, const Cl
     add_unpublished(*context, *cluster, *published);
     co_return published;
   }
-  co_return refuse(
-      {.reason = "The cluster does not say which boards it has. Fix its problems first."},
-      "asking {} which boards there are: {}; name them by --boards", context->admin.server,
-      published ? "it names none" : published.error().message);
+  co_return refuse({.field = "boards", .remedies = {remedy::show_status()}},
+                   "asking {} which boards there are: {}; name them", context->admin.server,
+                   published ? "it names none" : published.error().message);
 }
 
 /// The connections of a rollout. close() must be awaited before it dies.
@@ -108,27 +107,15 @@ struct UpdateSource {
   std::optional<SignedRelease> remote;  // where the images are downloaded from
 };
 
-Result<UpdateSource> read_local_source(os::Storage& storage, const protocol::Update& request) {
-  const std::string& path = request.path;
-  if (request.key) return refuse("--key: only for an update from a URL");
+Result<UpdateSource> read_local_source(os::Storage& storage, const std::string& path) {
   if (is_release(storage, path))
-    return UpdateSource{
-        .images =
-            TRY(explain({.field = update_source_field,
-                         .reason = "Choose the packed image, its manifest and the checksums of one "
-                                   "release, with the names that they were published under."},
-                        find_release_images(storage, path)))};
+    return UpdateSource{.images = TRY(find_release_images(storage, path))};
   if (path.ends_with(".img") || path.ends_with(".manifest") || path.ends_with(".bmap"))
-    return refuse({.field = update_source_field,
-                   .reason = "Choose the release's packed image, as it was downloaded."},
-                  "{}: expected the release's packed image, which ends in .img.xz", path);
+    return refuse("{}: expected the release's packed image, which ends in .img.xz", path);
   if (!storage.exists(path))
     return refuse("{}: no such file or directory; a URL begins with https:// or http://", path);
   Bytes file = TRY(storage.read_file(path, update_file_bytes_max));
-  if (const auto whole = update::check_update_file(file); !whole)
-    return explain({.field = update_source_field,
-                    .reason = "This is no update, or it is damaged. Download it again."},
-                   wrap(path, whole.error()).error());
+  if (const auto whole = update::check_update_file(file); !whole) return wrap(path, whole.error());
   return UpdateSource{.file = std::move(file)};
 }
 
@@ -137,12 +124,9 @@ Task<Result<Bytes>> boot_slot_of(Context* context, const UpdateSource* source,
   if (source->remote) co_return co_await source->remote->download_boot_slot(context, image);
   context->begin_step("Checking the image for " + image->manifest.board);
   // That takes a while, in which the boards' pings have to be answered.
-  auto slot = co_await async::run_on(context->world.storage_lane,
-                                     [image] { return read_boot_slot(*image); });
-  co_return explain(
-      {.field = update_source_field,
-       .reason = "The image is damaged, or belongs to another release. Download it again."},
-      std::move(slot));
+  auto slot = co_await async::run_on(
+      context->world.storage_lane, [&] { return read_boot_slot(context->world.storage, *image); });
+  co_return explain({.field = update_source_field}, std::move(slot));
 }
 
 /// A signed file for each kind of board. None if all run the remote release already.
@@ -152,11 +136,12 @@ Task<Result<std::map<std::string, Bytes>>> sign_release(Context* context, const 
   const std::vector<ReleaseImage>& images = source->images;
   const std::string key_file = context->home() + "/pki/update.key";
   if (!context->world.storage.exists(key_file) && context->checkpoint.is_on_board())
-    co_return refuse({.reason = "The console lacks the key that signs updates. Update from the "
-                                "computer that has set up this cluster."},
-                     "the console has no key for updates; run `tripod console enable` with --dir");
+    co_return refuse(
+        {.remedies = {remedy::advice("update from the computer that has set up this cluster, or "
+                                     "enable the console from there again")}},
+        "the console has no key for updates");
   if (!context->world.storage.exists(key_file))
-    co_return refuse("{} is missing; name the folder of `tripod adopt` or `tripod init` by --dir",
+    co_return refuse({.field = "dir"}, "{} is missing; name the folder with the cluster's keys",
                      key_file);
   const auto statuses = co_await statuses_of(context, targets);
   std::map<std::string, ReleaseImage> needed;
@@ -165,17 +150,12 @@ Task<Result<std::map<std::string, Bytes>>> sign_release(Context* context, const 
     const Result<update::BoardStatus>& status = statuses[i];
     if (!status) co_return wrap(targets->boards()[i].address, status.error());
     if (!status->updatable)
-      co_return refuse(
-          {.reason = std::format("{} is no card: its own operating system has to update it.",
-                                 status->name)},
-          "{}; --boards names the cards", describe(*status));
+      co_return refuse({.field = "boards"}, "{}; name only the cards", describe(*status));
     const auto image = std::ranges::find(
         images, status->board, [](const ReleaseImage& each) { return each.manifest.board; });
     if (image == images.end()) {
       co_return refuse(
-          {.field = update_source_field,
-           .reason =
-               std::format("The image for {}, a {}, is missing.", status->name, status->board)},
+          {.field = update_source_field},
           "{} is a {}, and {} has no image for that; a release's folder serves mixed boards",
           status->name, status->board, path);
     }
@@ -208,18 +188,11 @@ void show_rollout(Console& console, const update::RolloutProgress& now, std::siz
   console.advance_step(now.bytes_sent, now.bytes_total, ProgressUnit::bytes);
 }
 
-Explanation explain_rollout(const update::RolloutProgress& last, const Error& error) {
+ErrorDetails explain_rollout(const update::RolloutProgress& last, const Error& error) {
   using enum update::RolloutStage;
-  if (last.stage == resyncing)
-    return {.reason = "A volume still lacks its second copy, so no further board was updated.",
-            .override_flag = "force"};
-  if (error != ErrorCode::denied) return {};
-  if (last.stage == checking) return {.field = update_source_field};
-  if (last.stage != offering) return {};
-  return {
-      .field = update_source_field,
-      .reason = std::format(
-          "{} refuses this update, so nothing was changed. The log has the reason.", last.board)};
+  if (last.stage == resyncing) return {.override_flag = "force"};
+  if (error != ErrorCode::denied || (last.stage != checking && last.stage != offering)) return {};
+  return {.field = update_source_field};
 }
 
 /// `file` has passed update::check_update_file().
@@ -234,16 +207,16 @@ TargetRelease release_in_file(BytesView file) {
   return TargetRelease::from_slot(head.manifest.version, file.substr(head.bytes));
 }
 
-/// Only the page asks, because the command has to work in scripts.
+/// Findings are doubtful input: the command goes on, because it has to work in scripts.
 Task<Result<>> announce_notes(Context* context, const Cluster* cluster,
                               std::vector<UpgradeNote> notes, json::Value* result) {
   context->begin_step("Checking the upgrade notes");
   const auto findings = co_await check_upgrade_notes(context, cluster, std::move(notes));
   *result = findings_as_json(findings);
   const std::string text = describe_findings(findings);
-  if (!findings.empty() && context->console.is_page())
-    co_return co_await context->confirm_text(text +
-                                             "\n\nNo board has been changed yet. Update now?");
+  if (!findings.empty() && context->refuses_doubtful_input)
+    co_return co_await context->confirm(
+        {.action = text + "\n\nNo board has been changed yet. Update now?"});
   context->progress(text);
   if (findings.empty()) context->begin_step("No upgrade note concerns this cluster");
   co_return Result<>{};
@@ -265,13 +238,17 @@ Task<Result<bool>> roll_out_update(Context* context, const Cluster* cluster, con
   options.on_progress = [&](const update::RolloutProgress& now) {
     last = now;
     has_sent |= now.stage == update::RolloutStage::sending;
+    if (now.stage == update::RolloutStage::settling) context->end_work("update");
     show_rollout(context->console, now, targets->boards().size());
   };
-  // The command prints it with the rollout's other lines.
-  options.warn = [context, say = options.say](std::string_view text) {
-    context->console.is_page() ? context->warn(text) : say(std::format("warning: {}", text));
-  };
+  options.warn = [context](std::string_view text) { context->warn(text); };
   options.before_sending = [context, cluster](const std::string& name) -> Result<> {
+    context->begin_work(
+        "update",
+        {.description = std::format("if {} has got the whole update, it goes on with it, and goes "
+                                    "back by itself if that fails",
+                                    name),
+         .remedies = {remedy::ready_to_run(protocol::ShowUpdateStatus{}, "show how far it is")}});
     TRY(context->checkpoint.save("update", json::Value(name)));
     return context->checkpoint.note_restart_of(cluster->find(name).value_or(Board()).status.run);
   };
@@ -293,13 +270,14 @@ Task<Result<bool>> roll_out_update(Context* context, const Cluster* cluster, con
   }
   update::Rollout rollout(std::move(options), context->world.clock);
   const Result<> done = co_await rollout.run();
+  if (!(co_await async::current_scope()).cancelled()) context->end_work("update");
   if (!done) co_return explain(explain_rollout(last, done.error()), done.error());
   co_return has_sent;
 }
 
 /// An update does not drain.
 Task<PauseNotice> foresee_update(Context* context, const Cluster* cluster,
-                                 const std::vector<os::Address>& servers) {
+                                 std::vector<os::Address> servers) {
   std::vector<std::string> names;
   for (const Board& board : cluster->boards) {
     if (std::ranges::contains(servers, board.address, &os::Address::ip) ||
@@ -311,7 +289,11 @@ Task<PauseNotice> foresee_update(Context* context, const Cluster* cluster,
     names.clear();
     std::ranges::transform(cluster->boards, std::back_inserter(names), &Board::name);
   }
-  return foresee_pauses(context, cluster, std::move(names), Drain::skip);
+  PauseNotice notice = co_await foresee_pauses(context, cluster, names, Drain::skip);
+  Plan plan = plan_update(*cluster, names);
+  plan.add(notice.plan);
+  notice.plan = std::move(plan);
+  co_return notice;
 }
 
 /// A dry run does not fail for an image that it cannot read. It adds the reason to `obstacles`.
@@ -386,28 +368,20 @@ Command dry_run_update(Context* context, const Cluster* cluster, const UpdateSou
   co_return output;
 }
 
-/// Each board reboots, also while the boards that are not updated are down.
-Result<> check_spare_votes(Overrides overrides, const Cluster& cluster,
-                           const std::vector<os::Address>& servers) {
-  const auto is_updated = [&](const std::string& host) {
-    return std::ranges::contains(servers, host, &os::Address::ip);
-  };
-  for (const Member& member : cluster.members) {
-    // With fewer than three members, every update interrupts the API.
-    if (member.learner || member.connected || is_updated(member.address) ||
-        cluster.members.size() < 3)
-      continue;
-    for (const Board& board : cluster.boards) {
-      if (is_updated(board.host)) TRY(cluster.check_spare_vote(board.name, overrides));
-    }
-  }
-  return {};
+/// No board answers in it without the management API.
+Task<Result<Cluster>> cluster_to_update(Context* context, bool dry_run) {
+  if (!dry_run) co_return co_await lock_if_managed(context);
+  if (context->admin.client_certificate_data.empty()) co_return Cluster();
+  auto cluster = co_await survey_without_doubt(context, Browse::never);
+  context->confirmed_id.clear();
+  co_return cluster;
 }
 
 }  // namespace
 
 Command update_status(Context* context, protocol::ShowUpdateStatus request) {
-  if (request.overrides.force) co_return refuse("--force: only for an update with a FILE");
+  if (request.overrides.force)
+    co_return refuse({.field = "force"}, "only for an update with a FILE");
   CO_TRY(context->log_in_to_api());
   Cluster cluster;
   if (!context->options.boards && !context->admin.client_certificate_data.empty())
@@ -438,14 +412,16 @@ Command update_boards(Context* context, protocol::Update request) {
   if (is_url) {
     CO_TRY(node::parse_channel_url(path));
   } else {
-    source = CO_TRY(read_local_source(context->world.storage, request));
+    if (request.key) co_return refuse({.field = "key"}, "only for an update from a URL");
+    source = CO_TRY(
+        explain({.field = update_source_field}, read_local_source(context->world.storage, path)));
   }
   if (context->options.boards) {
     CO_TRY(context->log_in_to_api());
   } else {
     CO_TRY(co_await open_server(context));
   }
-  const Cluster cluster = CO_TRY(co_await lock_if_managed(context));
+  const Cluster cluster = CO_TRY(co_await cluster_to_update(context, request.dry_run));
   if (is_url) {
     source.remote = CO_TRY(co_await SignedRelease::open(context, &cluster, &request));
     source.images = source.remote->images();
@@ -471,10 +447,10 @@ Command update_boards(Context* context, protocol::Update request) {
       co_await roll_out_update(context, &cluster, &targets, std::move(source), &request, &notes);
   co_await targets.close();
   const bool has_sent = CO_TRY(done);
-  const std::string message = context->words(
-      "", has_sent ? "The update is installed." : "The boards run this release already.");
+  const std::string message =
+      has_sent ? "The update is installed.\n" : "The boards run this release already.\n";
   if (notes.is_null()) co_return Output{message};
-  co_return Output{message, json::Object{{"message", message}, {"upgradeNotes", notes}}};
+  co_return Output{message, json::Object{{"message", trim(message)}, {"upgradeNotes", notes}}};
 }
 
 }  // namespace tripod::operations

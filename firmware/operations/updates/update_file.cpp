@@ -13,12 +13,12 @@ namespace tripod::operations {
 Result<Bytes> sign_update(os::World world, boards::UpdateManifest manifest, Bytes image,
                           const std::string& key_file) {
   const auto key = os::read_text_file(world.storage, key_file, update_key_bytes_max);
-  if (!key) return wrap("--key", key.error());
+  if (!key) return explain({.field = "key"}, key.error());
   manifest.image_bytes = image.size();
   manifest.image_sha256 = to_hex(sha256(image));
   const auto signature = pki::sign(*key, boards::signed_text(manifest), world.entropy);
   if (!signature)
-    return refuse("--key {}: {}; expected update.key of `tripod init`, in PEM", key_file,
+    return refuse({.field = "key"}, "{}: {}; expected the cluster's update.key, in PEM", key_file,
                   signature.error().message);
   image.insert(0, boards::encode_update_head(manifest, *signature));
   TRY(update::check_update_file(image));
@@ -39,12 +39,13 @@ Command update_file_pack(Context* context, protocol::PackUpdateFile request) {
       .build = *request.build};
   if (const auto fits = boards::check_update_fits(manifest, manifest.board, manifest.version);
       !fits)
-    co_return refuse("--version: {}", fits.error().message);
+    co_return refuse({.field = "version"}, "{}", fits.error().message);
   auto image = context->world.storage.read_file(request.image, update_file_bytes_max);
-  if (!image) co_return wrap("--image", image.error());
+  if (!image) co_return explain({.field = "image"}, image.error());
   if (image->empty() || image->size() % sector_bytes != 0) {
     co_return refuse(
-        "--image {}: {} bytes; expected the file system of a boot slot, in whole sectors of {} "
+        {.field = "image"},
+        "{}: {} bytes; expected the file system of a boot slot, in whole sectors of {} "
         "bytes",
         request.image, image->size(), sector_bytes);
   }
@@ -66,9 +67,10 @@ Command update_file_show(Context* context, protocol::ShowUpdateFile request) {
   if (!request.key)
     co_return Output{text + "signature not checked; name the public key by --key\n"};
   const auto key = os::read_text_file(storage, *request.key, update_key_bytes_max);
-  if (!key) co_return wrap("--key", key.error());
+  if (!key) co_return explain({.field = "key"}, key.error());
   if (const auto ours = pki::verify(*key, head.signed_text, head.signature); !ours)
-    co_return refuse("--key {}: {}; expected the update.pub beside the update.key that signed",
+    co_return refuse({.field = "key"},
+                     "{}: {}; expected the update.pub beside the update.key that signed",
                      *request.key, ours.error().message);
   co_return Output{text + "signature by this key\n"};
 }

@@ -124,7 +124,7 @@ bool ClusterPoller::must_wait(const Cluster& cluster, const std::set<std::string
 
 Task<Result<Cluster>> ClusterPoller::survey(Context* context, std::vector<std::string> hosts) {
   bool may_retry = true;
-  while (true) {
+  for (Wait wait(*context);;) {
     std::set<std::string> asked;
     CO_TRY(co_await ask_boards(context, hosts, &asked));
     Cluster cluster = cluster_of(*context, statuses_of(asked), hosts);
@@ -143,7 +143,7 @@ Task<Result<Cluster>> ClusterPoller::survey(Context* context, std::vector<std::s
       may_retry = false;
     }
     std::ranges::transform(cluster.boards, std::back_inserter(hosts), &Board::host);
-    CO_TRY(co_await context->pause());
+    if (!CO_TRY(co_await wait.next())) co_return cluster;
   }
 }
 

@@ -55,7 +55,8 @@ class Dashboard final : public http::Handler {
 Command dashboard(Context* context, protocol::ShowDashboard request) {
   const os::World& world = context->world;
   const std::int64_t port = request.port.value_or(0);
-  if (!std::in_range<std::uint16_t>(port)) co_return refuse("--port: expected 0 to 65535");
+  if (!std::in_range<std::uint16_t>(port))
+    co_return refuse({.field = "port"}, "expected 0 to 65535");
   Cluster cluster = CO_TRY(co_await observe_cluster(context));
   const std::string token =
       std::format("{:016x}{:016x}", world.entropy.next(), world.entropy.next());

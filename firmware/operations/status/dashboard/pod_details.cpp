@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/admin/api/connection.h"
-#include "firmware/kube/object.h"
+#include "firmware/admin/api/requests.h"
 #include "firmware/kube/values/syntax.h"
 #include "firmware/operations/status/summary.h"
 #include "platform/base/encoding/utf8.h"
@@ -37,16 +36,13 @@ json::Array describe_containers(const json::Value& pod) {
   return containers;
 }
 
-Task<Result<json::Value>> describe_pod(Session session, std::string path) {
-  const json::Value pod = CO_TRY(co_await ask(session, "GET", path, {}));
+Task<Result<json::Value>> describe_pod(kube::Client client, std::string ns, std::string name) {
+  const json::Value pod = CO_TRY(co_await client.get(resources::pods, ns, name));
   // By its name, so that the events of a StatefulSet's earlier pod tell why it was replaced.
-  const std::string selector =
-      std::format("involvedObject.kind=Pod,involvedObject.name={}", kube::name_of(pod));
-  const json::Value list = CO_TRY(co_await ask(
-      session, "GET",
-      std::format("/api/v1/namespaces/{}/events?limit={}&fieldSelector={}", kube::namespace_of(pod),
-                  pod_events_max, http::percent_encode(selector)),
-      {}));
+  kube::ListOptions options;
+  options.field_selector = "involvedObject.kind=Pod,involvedObject.name=" + name;
+  options.limit = pod_events_max;
+  const json::Value list = CO_TRY(co_await client.list(resources::events, ns, options));
   json::Array events;
   for (const json::Value& event : json::items_of(list, "items"))
     events.push_back(summarize_item("events", event));
@@ -66,16 +62,15 @@ Task<Result<json::Value>> load_pod_details(Session session, std::string path) {
   const bool is_log = parts.size() == 4 && (parts[3] == "current" || parts[3] == "previous");
   if ((parts.size() != 2 && !is_log) || !std::ranges::all_of(parts, is_name))
     co_return fail(ErrorCode::not_found, "there is no such pod");
-  const std::string pod_path = std::format("/api/v1/namespaces/{}/pods/{}", parts[0], parts[1]);
-  if (!is_log) co_return co_await describe_pod(session, pod_path);
-  const http::Response log = CO_TRY(co_await call_api(
-      session, "GET",
-      std::format("{}/log?container={}&previous={}&tailLines={}&limitBytes={}", pod_path, parts[2],
-                  parts[3] == "previous", pod_log_lines_max, pod_log_bytes_max),
-      {}));
-  CO_TRY(check_status(log));
-  co_return json::Object{{"text", to_utf8(log.body)},
-                         {"truncated", log.body.size() >= pod_log_bytes_max}};
+  const std::string ns(parts[0]);
+  const std::string name(parts[1]);
+  kube::Client client = session.client();
+  if (!is_log) co_return co_await describe_pod(client, ns, name);
+  const std::string query =
+      std::format("container={}&previous={}&tailLines={}&limitBytes={}", parts[2],
+                  parts[3] == "previous", pod_log_lines_max, pod_log_bytes_max);
+  const Bytes log = CO_TRY(co_await client.get_text(resources::pods, ns, name, "log", query));
+  co_return json::Object{{"text", to_utf8(log)}, {"truncated", log.size() >= pod_log_bytes_max}};
 }
 
 }  // namespace tripod::operations

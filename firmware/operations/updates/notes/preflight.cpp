@@ -1,6 +1,6 @@
 #include "firmware/operations/updates/notes/preflight.h"
 
-#include "firmware/claims/objects/object_api.h"
+#include "firmware/admin/api/requests.h"
 #include "firmware/operations/settings/listing.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
@@ -41,25 +41,34 @@ Task<NoteListing> list_boards_for_notes(Context* context, const Cluster* cluster
   co_return listing;
 }
 
-Task<Result<std::vector<json::Value>>> list_without_retry(Context context, const Cluster* cluster,
-                                                          std::string path) {
-  context.timeout = {};
+/// `path`: /api/v1/pods, /apis/apps/v1/deployments, or one with namespaces/NAME before its end.
+Task<Result<json::Array>> list_at_path(Context* context, const Cluster* cluster, std::string path) {
   const Session session =
-      CO_TRY(cluster->ready_board() != nullptr ? cluster->api(context) : context.server());
-  objects::ObjectApi api(context, session);
-  auto items = co_await api.list(std::move(path));
-  co_await api.close();
-  co_return items;
+      CO_TRY(cluster->ready_board() != nullptr ? cluster->api(*context) : context->server());
+  const auto parts = split(path, '/');
+  const std::size_t version = parts.at(1) == "api" ? 2 : 3;
+  const bool has_namespace = parts.size() == version + 4 && parts[version + 1] == "namespaces";
+  if (parts.size() != version + 2 && !has_namespace) co_return refuse("that is no list");
+  const std::string ns(has_namespace ? parts[version + 2] : "");
+  kube::Resource resource{version == 2 ? "" : parts[2], parts[version], parts.back(), ""};
+  kube::Client client = session.client();
+  // Only a list tells the kind of its items.
+  kube::ListOptions first;
+  first.limit = 1;
+  std::string kind = text_at(CO_TRY(co_await client.list(resource, ns, first)), "kind");
+  if (kind.ends_with("List")) kind.erase(kind.rfind("List"));
+  resource.kind = kind;
+  co_return co_await list_objects(client, resource, ns);
 }
 
 Task<NoteListing> list_for_notes(Context* context, const Cluster* cluster, std::string list) {
   if (list == boards_list) co_return co_await list_boards_for_notes(context, cluster);
-  auto items = co_await list_without_retry(*context, cluster, list);
-  if (items) co_return NoteListing{std::move(*items)};
+  auto items = co_await list_at_path(context, cluster, list);
+  if (items) co_return NoteListing{std::vector<json::Value>(items->begin(), items->end())};
   if (items.error() == ErrorCode::not_found) co_return NoteListing{};  // the kind is not served
-  co_return NoteListing{.gap = std::format("The API does not list {}{}.",
-                                           list.substr(list.rfind('/') + 1),
-                                           context->words(": " + items.error().message, ""))};
+  co_return NoteListing{.gap =
+                            std::format("The API does not list {}: {}.",
+                                        list.substr(list.rfind('/') + 1), items.error().message)};
 }
 
 }  // namespace

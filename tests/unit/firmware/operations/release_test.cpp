@@ -72,7 +72,7 @@ class Release : public testing::Test {
   std::string refusal(const std::string& at) {
     const auto images = find_release_images(storage(), at);
     if (!images) return images.error().message;
-    const auto slot = read_boot_slot(images->front());
+    const auto slot = read_boot_slot(storage(), images->front());
     return slot ? "" : slot.error().message;
   }
 
@@ -92,7 +92,7 @@ TEST_F(Release, a_folder_gives_each_kind_of_board_its_own_slot) {
     boards.insert(image.manifest.board);
     EXPECT_EQ(image.manifest.version, "1.2.3");
     EXPECT_EQ(image.manifest.build, 77);
-    EXPECT_TRUE(read_boot_slot(image).value_or("") == slot_of(image.manifest.board));
+    EXPECT_TRUE(read_boot_slot(storage(), image).value_or("") == slot_of(image.manifest.board));
   }
   EXPECT_THAT(boards, testing::ElementsAre("mini-pc", "raspberry-pi-4"));
 }

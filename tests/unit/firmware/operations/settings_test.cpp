@@ -45,13 +45,10 @@ TEST(settings, a_mistake_of_the_setup_is_explained_at_its_flag) {
       .settings =
           "[node]\nname = a\nroles = kubelet\n[kubelet]\nkubeconfig = /k\nnode-ip = 10.0.0.11\n"
           "[board]\naddress = 10.0.0.11/24\ngateway = 10.0.1.1\n"};
-  ExplanationScope explanations;
   const auto config = checked_config(profile);
   ASSERT_FALSE(config);
-  EXPECT_THAT(config.error().message, testing::StartsWith("tripod.ini:9: [board] gateway"));
-  const Explanation shown = explanations.find(config.error());
-  EXPECT_EQ(shown.field, "gateway");
-  EXPECT_FALSE(shown.reason.contains("tripod.ini")) << shown.reason;
+  EXPECT_EQ(details_of(config.error()).field, "gateway");
+  EXPECT_FALSE(config.error().message.contains("tripod.ini")) << config.error().message;
 }
 
 TEST(settings, only_what_is_concerned_and_switched_on_is_probed) {
