@@ -5,10 +5,7 @@ tripod_library(backup COLD
     job.cpp
     lease.cpp
     list.cpp
-    restore_folders.cpp
-    restore_volumes.cpp
     sink.cpp
-    source.cpp
     stored_backup.cpp
     volume_transfer.cpp
     namespaces/choose_backup.cpp
@@ -21,22 +18,25 @@ tripod_library(backup COLD
     restic/catalog.cpp
     restic/claim_job.cpp
     restic/claim_save.cpp
+    restic/consistency/capture.cpp
     restic/output.cpp
     restic/repository_backup.cpp
+    restic/repository_files.cpp
     restic/restic.cpp
-    restic/restore_claim.cpp
-    restic/restore_files.cpp
     restic/retention.cpp
     restic/save.cpp
     restic/sparse_files.cpp
     restic/verify.cpp
-    restic/consistency/capture.cpp
-    targets/repository_files.cpp
-    targets/s3_client.cpp
-    targets/s3_store.cpp
+    restore/restore_claim.cpp
+    restore/restore_files.cpp
+    restore/restore_folders.cpp
+    restore/restore_volumes.cpp
+    restore/source.cpp
+    stores/s3_client.cpp
+    stores/s3_store.cpp
+    stores/stores.cpp
     targets/target_access.cpp
     targets/target_probe.cpp
-    targets/targets.cpp
   DEPS
     tripod_claims tripod_etcd_backup tripod_archive tripod_boards_replication)
 target_include_directories(tripod_backup PRIVATE ${CMAKE_BINARY_DIR}/generated)

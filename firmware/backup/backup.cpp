@@ -6,7 +6,7 @@
 #include "firmware/admin/boards/jobs.h"
 #include "firmware/admin/boards/lock.h"
 #include "firmware/backup/commands.h"
-#include "firmware/backup/targets/targets.h"
+#include "firmware/backup/stores/stores.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/etcd/remote/remote_client.h"

@@ -9,7 +9,7 @@
 #include "firmware/backup/lease.h"
 #include "firmware/backup/restic/claim_job.h"
 #include "firmware/backup/restic/save.h"
-#include "firmware/backup/targets/targets.h"
+#include "firmware/backup/stores/stores.h"
 #include "firmware/node/config/stored_data.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"

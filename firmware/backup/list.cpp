@@ -6,7 +6,7 @@
 #include "firmware/backup/backup.h"
 #include "firmware/backup/commands.h"
 #include "firmware/backup/namespaces/saved_namespace.h"
-#include "firmware/backup/source.h"
+#include "firmware/backup/restore/source.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
 #include "platform/boards/system/host.h"

@@ -2,7 +2,7 @@
 // Finds and opens the backup from which a namespace is restored.
 
 #include "firmware/backup/namespaces/saved_namespace.h"
-#include "firmware/backup/source.h"
+#include "firmware/backup/restore/source.h"
 #include "firmware/protocol/requests/backups.h"
 
 namespace tripod::operations {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/backup/restic/restore_files.h"
+#include "firmware/backup/restore/restore_files.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/objects/clean.h"
 #include "platform/async/sync.h"

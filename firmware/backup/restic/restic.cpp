@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "firmware/backup/restic/output.h"
-#include "firmware/backup/targets/targets.h"
+#include "firmware/backup/stores/stores.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/boards/backup/sandbox.h"

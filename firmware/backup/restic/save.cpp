@@ -9,7 +9,7 @@
 #include "firmware/backup/restic/repository_backup.h"
 #include "firmware/backup/restic/retention.h"
 #include "firmware/backup/restic/verify.h"
-#include "firmware/backup/targets/targets.h"
+#include "firmware/backup/stores/stores.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/kube/object.h"
 #include "platform/async/child_scope.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "firmware/backup/restic/repository_backup.h"
-#include "firmware/backup/targets/repository_files.h"
+#include "firmware/backup/restic/repository_files.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/check.h"
 #include "platform/base/hash/sha256.h"

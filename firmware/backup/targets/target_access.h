@@ -2,7 +2,7 @@
 // Where a target is and how it is opened, by the flags of a command and the cluster's settings.
 
 #include "firmware/backup/restic/restic.h"
-#include "firmware/backup/targets/targets.h"
+#include "firmware/backup/stores/stores.h"
 
 namespace tripod::operations {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "firmware/admin/wait.h"
-#include "firmware/backup/targets/repository_files.h"
+#include "firmware/backup/restic/repository_files.h"
 #include "firmware/backup/targets/target_access.h"
 #include "firmware/management/changes/probe_runner.h"
 #include "platform/async/sync.h"

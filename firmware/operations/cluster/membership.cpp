@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "firmware/backup/restore_folders.h"
+#include "firmware/backup/restore/restore_folders.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/etcd/api/errors.h"

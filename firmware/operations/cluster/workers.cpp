@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firmware/backup/restore_folders.h"
+#include "firmware/backup/restore/restore_folders.h"
 #include "firmware/controllers/addresses/address_pool.h"
 #include "firmware/kube/object.h"
 #include "firmware/node/provisioning/worker_services.h"

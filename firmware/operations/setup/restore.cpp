@@ -6,7 +6,7 @@
 #include "firmware/admin/consoles/console_access.h"
 #include "firmware/admin/consoles/local_ca.h"
 #include "firmware/backup/backup_file.h"
-#include "firmware/backup/restore_folders.h"
+#include "firmware/backup/restore/restore_folders.h"
 #include "firmware/etcd/server/origin/bootstrap.h"
 #include "firmware/operations/cluster/address.h"
 #include "firmware/operations/cluster/tokens.h"

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "firmware/backup/restic/restore_claim.h"
-#include "firmware/backup/source.h"
+#include "firmware/backup/restore/restore_claim.h"
+#include "firmware/backup/restore/source.h"
 #include "firmware/backup/targets/target_access.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/volumes/claim_pause.h"

@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "firmware/backup/backup_file.h"
-#include "firmware/backup/source.h"
+#include "firmware/backup/restore/source.h"
 #include "firmware/cli/loop_task.h"
 #include "platform/archive/small_tar.h"
 

@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "firmware/admin/changes/profiles.h"
-#include "firmware/backup/targets/targets.h"
+#include "firmware/backup/stores/stores.h"
 #include "firmware/management/changes/journal.h"
 #include "platform/https/s3_signature.h"
 #include "platform/ini/edit.h"

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "firmware/backup/restore_folders.h"
+#include "firmware/backup/restore/restore_folders.h"
 #include "firmware/claims/volumes/losses.h"
 
 namespace tripod::operations {

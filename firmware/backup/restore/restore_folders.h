@@ -1,7 +1,7 @@
 #pragma once
 // What `tripod restore` does with the claims that are not replicated.
 
-#include "firmware/backup/restore_volumes.h"
+#include "firmware/backup/restore/restore_volumes.h"
 
 namespace tripod::operations {
 

@@ -3,7 +3,7 @@
 // those of restic's references, sections "Repository Layout" and "REST Backend".
 
 #include "firmware/backup/restic/restic.h"
-#include "firmware/backup/targets/targets.h"
+#include "firmware/backup/stores/stores.h"
 
 namespace tripod::operations {
 

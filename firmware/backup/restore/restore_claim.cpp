@@ -1,7 +1,7 @@
-#include "firmware/backup/restic/restore_claim.h"
+#include "firmware/backup/restore/restore_claim.h"
 
 #include "firmware/admin/boards/lock.h"
-#include "firmware/backup/restic/restore_files.h"
+#include "firmware/backup/restore/restore_files.h"
 #include "firmware/claims/volumes/claim_pause.h"
 #include "firmware/claims/volumes/volume_plans.h"
 

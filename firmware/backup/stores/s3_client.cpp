@@ -1,4 +1,4 @@
-#include "firmware/backup/targets/s3_client.h"
+#include "firmware/backup/stores/s3_client.h"
 
 #include "firmware/admin/context.h"
 #include "firmware/node/config/backup.h"

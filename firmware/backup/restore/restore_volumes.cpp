@@ -1,4 +1,4 @@
-#include "firmware/backup/restore_volumes.h"
+#include "firmware/backup/restore/restore_volumes.h"
 
 #include <algorithm>
 
@@ -6,8 +6,8 @@
 #include "firmware/admin/boards/jobs.h"
 #include "firmware/backup/backup.h"
 #include "firmware/backup/lease.h"
-#include "firmware/backup/restic/restore_files.h"
-#include "firmware/backup/restore_folders.h"
+#include "firmware/backup/restore/restore_files.h"
+#include "firmware/backup/restore/restore_folders.h"
 #include "firmware/backup/volume_transfer.h"
 
 namespace tripod::operations {

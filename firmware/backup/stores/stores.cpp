@@ -1,9 +1,9 @@
-#include "firmware/backup/targets/targets.h"
+#include "firmware/backup/stores/stores.h"
 
 #include <algorithm>
 
 #include "firmware/admin/wait.h"
-#include "firmware/backup/targets/s3_store.h"
+#include "firmware/backup/stores/s3_store.h"
 #include "firmware/kubelet/volumes/nfs.h"
 #include "firmware/node/config/smb.h"
 #include "platform/async/sync.h"

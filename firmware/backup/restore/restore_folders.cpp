@@ -1,7 +1,7 @@
-#include "firmware/backup/restore_folders.h"
+#include "firmware/backup/restore/restore_folders.h"
 
 #include "firmware/admin/boards/cluster_facts.h"
-#include "firmware/backup/restic/restore_files.h"
+#include "firmware/backup/restore/restore_files.h"
 
 namespace tripod::operations {
 namespace {

@@ -1,4 +1,4 @@
-#include "firmware/backup/restic/restore_files.h"
+#include "firmware/backup/restore/restore_files.h"
 
 #include <algorithm>
 

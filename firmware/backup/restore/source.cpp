@@ -1,4 +1,4 @@
-#include "firmware/backup/source.h"
+#include "firmware/backup/restore/source.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "firmware/backup/targets/repository_files.h"
+#include "firmware/backup/restic/repository_files.h"
 
 #include "platform/base/check.h"
 #include "platform/base/encoding/base64.h"

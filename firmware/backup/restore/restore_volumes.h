@@ -1,7 +1,7 @@
 #pragma once
 // The last step of `tripod restore`: the data of the volumes.
 
-#include "firmware/backup/source.h"
+#include "firmware/backup/restore/source.h"
 
 namespace tripod::operations {
 

@@ -3,7 +3,7 @@
 // (https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html has its limits).
 
 #include "firmware/backup/sink.h"
-#include "firmware/backup/targets/s3_client.h"
+#include "firmware/backup/stores/s3_client.h"
 
 namespace tripod::operations {
 

@@ -1,4 +1,4 @@
-#include "firmware/backup/targets/s3_store.h"
+#include "firmware/backup/stores/s3_store.h"
 
 #include <algorithm>
 

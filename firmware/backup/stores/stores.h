@@ -3,7 +3,7 @@
 
 #include "firmware/admin/boards/inventory.h"
 #include "firmware/backup/sink.h"
-#include "firmware/backup/targets/s3_client.h"
+#include "firmware/backup/stores/s3_client.h"
 
 namespace tripod::operations {
 

@@ -1,7 +1,7 @@
 #pragma once
 // Brings the files of a claim back from a repository.
 
-#include "firmware/backup/source.h"
+#include "firmware/backup/restore/source.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/protocol/requests/backups.h"
 
