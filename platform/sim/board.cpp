@@ -32,6 +32,7 @@ void BoardQueue::run(std::uint64_t life, os::Callback callback) {
   if (paused_) {
     held_.push_back(std::move(callback));
   } else {
+    simulation_.set_running(*this);
     callback();
   }
 }

@@ -37,6 +37,10 @@ class Simulation {
   /// Runs until `done` or the limit; true when `done`.
   bool run_until(const std::function<bool()>& done, Duration limit);
 
+  /// The queue of the board or process whose event runs, or ran last.
+  const os::Executor* running() const { return running_; }
+  void set_running(const os::Executor& queue) { running_ = &queue; }
+
   /// Goes into the hash, and to the observer, with the time in front.
   void trace(std::string_view line);
   std::uint64_t trace_hash() const { return trace_hash_; }
@@ -48,6 +52,7 @@ class Simulation {
   MonotonicTime now_{std::chrono::hours(1)};
   Random random_;
   std::map<EventId, os::Callback> events_;
+  const os::Executor* running_ = nullptr;
   std::uint64_t sequence_ = 0;
   std::uint64_t trace_hash_ = 0;
   std::function<void(MonotonicTime, std::string_view)> observer_;

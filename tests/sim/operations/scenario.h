@@ -1,0 +1,25 @@
+#pragma once
+// What one seed does to a cluster that is set up, and what it checks (../README.md).
+
+#include "tests/sim/operations/testbed.h"
+
+namespace tripod::operations::sim {
+
+inline constexpr Topology topologies[] = {
+    {.voters = 3},
+    {.voters = 3, .has_witness = true},
+    {.voters = 3, .workers = 1, .members_run_pods = true},
+    {.voters = 1, .workers = 1, .members_run_pods = true, .has_virtual_ip = false},
+    {.voters = 3, .has_virtual_ip = false},
+    {.voters = 5},
+    {.voters = 3, .has_witness = true, .workers = 1, .members_run_pods = true},
+    {.voters = 1}};
+
+constexpr std::size_t topology_of(std::uint64_t seed) {
+  return seed % std::size(topologies);
+}
+
+/// Returns its steps in words. The testbed has the violation, if there is one.
+std::string run_scenario(Testbed& testbed, std::uint64_t seed);
+
+}  // namespace tripod::operations::sim
