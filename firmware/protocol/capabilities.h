@@ -25,13 +25,15 @@ enum class Capability : std::uint8_t {
   probes,
   trends,
   // Since release 0.5.0.
-  data_position,  // GET /v1/position
-  job_stop,       // DELETE /v1/job
+  data_position,     // GET /v1/position
+  job_stop,          // DELETE /v1/job
+  join_in_rotation,  // it joins by its own CA file while the cluster has two CAs
 };
-constexpr std::array<std::string_view, 15> names_of(Capability) {
-  return {"commandLock", "console",      "jobs",           "alertTests",   "claimFolders",
-          "claimHolds",  "classChanges", "consoleUpdates", "jobHistory",   "leaseSettings",
-          "localCA",     "probes",       "trends",         "dataPosition", "jobStop"};
+constexpr std::array<std::string_view, 16> names_of(Capability) {
+  return {"commandLock",  "console",       "jobs",         "alertTests",
+          "claimFolders", "claimHolds",    "classChanges", "consoleUpdates",
+          "jobHistory",   "leaseSettings", "localCA",      "probes",
+          "trends",       "dataPosition",  "jobStop",      "joinInRotation"};
 }
 
 }  // namespace tripod::protocol

@@ -78,11 +78,11 @@ Remedy remedy_for_rotation(const ClusterFacts& facts) {
 
 void check_rotation(const ClusterFacts& facts, Problems& found) {
   if (!is_rotation_open(facts)) return;
-  found.push_back(
-      {CheckId::rotation_unfinished,
-       {},
-       "a rotation of the CAs is not finished: the old ones still work, and no board can join",
-       {remedy_for_rotation(facts)}});
+  found.push_back({CheckId::rotation_unfinished,
+                   {},
+                   "a rotation of the CAs is not finished: the old ones still work, and no board "
+                   "can join by a token",
+                   {remedy_for_rotation(facts)}});
 }
 
 }  // namespace

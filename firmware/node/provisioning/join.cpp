@@ -155,6 +155,12 @@ Task<Result<Caller>> Preparation::token_caller() {
   }
   auto info = CO_TRY(kube::read_cluster_info(answer->document, *token));
   auto pin = pki::public_key_pin(info.authority_pem);
+  // One pin cannot prove the two CAs of a rotation. The board's own file needs no proof.
+  if (const std::string file = authority_files(config_, Signer::kubernetes).front();
+      !pin && exists(file)) {
+    info.authority_pem = CO_TRY(os::read_text_file(world_.storage, file, pem_file_bytes_max));
+    pin = pin_of_own_authorities(info.authority_pem);
+  }
   if (!pin) co_return wrap("cluster-info", pin.error());
   if (*pin != config_.join_ca_hash) {
     co_return fail(ErrorCode::denied,
@@ -302,6 +308,12 @@ Task<Result<>> Preparation::wait_for_certificates() {
 }
 
 }  // namespace
+
+Result<std::string> pin_of_own_authorities(std::string_view bundle) {
+  constexpr std::string_view header = "-----BEGIN CERTIFICATE-----";
+  const std::size_t second = bundle.find(header, bundle.find(header) + 1);
+  return pki::public_key_pin(std::string(bundle.substr(0, second)));
+}
 
 Task<Result<>> prepare(os::World world, Config* config, std::function<void(std::string)> tell) {
   Preparation preparation(world, *config, std::move(tell));

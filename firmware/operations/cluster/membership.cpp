@@ -59,8 +59,9 @@ Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, B
   const Session session = CO_TRY(cluster->api(*context, member.name));
   const Board model = *cluster->ready_board(member.name);
   Profile profile = CO_TRY(co_await profile_for(context, cluster, member, target, model));
+  const std::string pin = CO_TRY(pin_for_joining(session, target, profile));
   const JoinLines lines =
-      CO_TRY(co_await create_join_token(context, session, "for " + member.name));
+      CO_TRY(co_await create_join_token(context, session, "for " + member.name, pin));
   const std::string work = "join " + member.name;
   context->begin_work(work, {std::format("the token for {} stays valid for a day", member.name),
                              [session, lines] { return remove_join_token(session, lines); }});
@@ -99,8 +100,8 @@ Task<Result<>> check_join_settings(Context* context, const Cluster* cluster, Mem
     co_return check_worker_address(config, member.address);
   }
   const Session session = CO_TRY(api_of(*context, model));
-  CO_TRY(pin_for_joining(session));
   Profile profile = CO_TRY(co_await profile_for(context, cluster, member, target, model));
+  CO_TRY(pin_for_joining(session, target, profile));
   co_return assign_all(*context, profile, settings);
 }
 

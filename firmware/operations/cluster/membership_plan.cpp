@@ -84,6 +84,20 @@ Result<> check_quorum_after_removal(const Cluster& cluster, const std::string& n
   return removal_without_quorum();
 }
 
+/// etcd takes no new member while a voter is down, or while another learner has not joined.
+Result<> check_others_connected(const Cluster& cluster, const Member& joining) {
+  for (const Member& other : cluster.members) {
+    if (other.connected || other.name == joining.name ||
+        (!other.started && other.address == joining.address))
+      continue;
+    return refuse({.override_flag = "force",
+                   .remedies = {remedy::advice("start " + other.name),
+                                remedy::remove_board(other.name).after("if it is lost")}},
+                  "{} is down, and etcd takes no new member meanwhile", other.name);
+  }
+  return {};
+}
+
 Loss loss_of_board(const std::string& name, std::string text) {
   return {.kind = LossKind::board_data, .subject = name, .board = name, .text = std::move(text)};
 }
@@ -169,6 +183,7 @@ Result<JoinPlan> plan_join(const Cluster& cluster, const Member& member, bool is
   if (votes) {
     TRY(cluster.check_spare_vote(member.name, options.overrides));
     TRY(check_quorum_after_removal(cluster, member.name));
+    if (!options.overrides.may_skip_absent_boards()) TRY(check_others_connected(cluster, member));
   }
   const Board target = TRY(choose_target(options.spares, cluster, member));
   TRY(check_role(options.settings, cluster, member, target));

@@ -6,6 +6,8 @@
 
 #include "firmware/admin/api/session.h"
 #include "firmware/kube/client/config/cluster_info.h"
+#include "firmware/node/provisioning/certificates.h"
+#include "firmware/node/provisioning/join.h"
 #include "firmware/operations/cluster/address.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/provisioning/init.h"
@@ -170,8 +172,8 @@ Task<Result<>> remove_token(Session session, std::string id) {
   co_return Result<>{};
 }
 
-Task<Result<std::string>> create_token(Context* context, Session session, CreateOptions options) {
-  auto pin = CO_TRY(pki::public_key_pin(session.authority_pem));
+Task<Result<std::string>> create_token(Context* context, Session session, CreateOptions options,
+                                       std::string pin) {
   kube::Client client = session.client();
   CO_TRY(co_await client.create(resources::secrets, tokens_namespace,
                                 kube::token_secret(options.facts)));
@@ -234,20 +236,24 @@ Task<Result<std::string>> delete_token(Session session, std::string id) {
 
 }  // namespace
 
-Result<std::string> pin_for_joining(const Session& session) {
+Result<std::string> pin_for_joining(const Session& session, const Board& board,
+                                    const Profile& profile) {
   auto pin = pki::public_key_pin(session.authority_pem);
   if (pin) return pin;
+  if (board.status.has(protocol::Capability::join_in_rotation)) {
+    const auto files = node::authority_files(TRY(profile.config()), node::Signer::kubernetes);
+    if (!files.empty()) return node::pin_of_own_authorities(profile.text_of(files.front()));
+  }
   return refuse({.remedies = {remedy::finish_rotation()}},
-                "no board can join before the rotation of the CAs is finished: {}",
-                pin.error().message);
+                "the release on {} cannot join before the rotation of the CAs is finished",
+                board.label());
 }
 
 Task<Result<JoinLines>> create_join_token(Context* context, Session session,
-                                          std::string description) {
+                                          std::string description, std::string pin) {
   CreateOptions options = CO_TRY(create_options(session.caller.world, {}));
   options.facts.description = std::move(description);
-  const std::string pin = CO_TRY(pin_for_joining(session));
-  CO_TRY(co_await create_token(context, session, options));
+  CO_TRY(co_await create_token(context, session, options, pin));
   co_return JoinLines{session.url, options.facts.token.text(), pin};
 }
 
@@ -281,7 +287,8 @@ Command token_create(Context* context, protocol::CreateToken request) {
   const CreateOptions options = CO_TRY(create_options(context->world, request));
   const Session session = CO_TRY(co_await open_server(context));
   CO_TRY(need_authority(session));
-  co_return as_output(co_await create_token(context, session, options));
+  const std::string pin = CO_TRY(pki::public_key_pin(session.authority_pem));
+  co_return as_output(co_await create_token(context, session, options, pin));
 }
 
 Command token_list(Context* context, protocol::ListTokens) {
