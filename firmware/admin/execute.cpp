@@ -29,7 +29,9 @@ Task<void> stop_pending_work(Context* context) {
 Command execute(Context* context, Command operation) {
   auto output = co_await std::move(operation);
   // A cancelled call looks like a board that is off, so the operation's own error may be false.
-  if (!output && (co_await async::current_scope()).cancelled())
+  // Ctrl-C at a question has cancelled no call.
+  const bool is_declined = !output && details_of(output.error()).override_flag == "yes";
+  if (!output && !is_declined && (co_await async::current_scope()).cancelled())
     output = fail(ErrorCode::cancelled, "interrupted; run it again to finish it");
   if (!output) co_await uncancelled(stop_pending_work(context));
   context->pending_work.clear();

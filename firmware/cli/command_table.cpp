@@ -16,15 +16,20 @@
 namespace tripod::cli {
 namespace {
 
-/// `function` takes the machine or its world, and a request.
+Result<operations::Output> as_output(Result<operations::Output> output) {
+  return output;
+}
+using operations::as_output;
+
+/// `function` takes the machine or its world, and a request. It returns a text or an Output.
 template <auto function>
 constexpr CommandRow local_row(Topic topic) {
   using Request = decltype(operations::request_of(function));
   const LocalCommand run = [](linux_os::Machine& machine, AnyRequest& request) {
     if constexpr (std::is_invocable_v<decltype(function), os::World, Request>) {
-      return function(machine.world(), request.as<Request>());
+      return as_output(function(machine.world(), request.as<Request>()));
     } else {
-      return function(machine, request.as<Request>());
+      return as_output(function(machine, request.as<Request>()));
     }
   };
   return {protocol::request_type<Request>(), topic, run};
@@ -39,14 +44,12 @@ constexpr CommandRow operation_row(const operations::CatalogEntry& entry) {
   return {entry.type, entry.topic, entry.operation};
 }
 
-Result<std::string> serve_console(linux_os::Machine& machine,
-                                  const protocol::RunConsoleServer& request) {
+Result<operations::Output> serve_console(linux_os::Machine& machine,
+                                         const protocol::RunConsoleServer& request) {
   const auto start = [&](operations::Context* context) {
     return console::run_server(context, &machine.loop(), request);
   };
-  return TRY(run_operation(machine, protocol::request_type<protocol::RunConsoleServer>(), {},
-                           start))
-      .text;
+  return run_operation(machine, protocol::request_type<protocol::RunConsoleServer>(), {}, start);
 }
 
 constexpr CommandRow local_rows[] = {

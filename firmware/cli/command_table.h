@@ -17,7 +17,7 @@ using protocol::AnyRequest;
 using protocol::RequestField;
 
 /// Works on this machine's files, runs the loop itself if it needs one, and returns what to print.
-using LocalCommand = Result<std::string> (*)(linux_os::Machine&, AnyRequest&);
+using LocalCommand = Result<operations::Output> (*)(linux_os::Machine&, AnyRequest&);
 /// Parses its arguments itself, and returns the exit code.
 using Program = int (*)(std::string_view program, std::span<const std::string> arguments);
 

@@ -56,7 +56,7 @@ Result<Output> perform(const CommandRow& row, const protocol::CommandLine& line)
   TRY(protocol::read_command_line(line, request.fields()));
   const auto machine = linux_os::Machine::create(LogLevel::error);
   if (const LocalCommand* local = std::get_if<LocalCommand>(&row.run))
-    return operations::as_output((*local)(*machine, request));
+    return (*local)(*machine, request);
   return run_operation(*machine, row.type, request.common(), [&](operations::Context* context) {
     return std::get<operations::Operation>(row.run)(context, request);
   });

@@ -82,11 +82,15 @@ def test_steps_go_on_after_the_board_has_restarted(t):
     lab, console, board = t.cluster, t.cluster.console.at(2), t.cluster.boards[1]
     assert titles(lab.console.run("board add")) == ["Checking the boards", "Joining board-3 to the cluster"]
     lab.wait_healthy()
+    plan = console.post("plan", command="reboot", arguments=["board-2"])["json"]["plan"]
+    assert [(each["kind"], each["subject"]) for each in plan["pauses"]] == [("board", "board-2")] and not plan["losses"], plan
+    console.refused(400, "has no preview", "plan", command="support")
     console.begin("reboot", "board-2")
     lab.until("the board goes down", lambda: not board.pid())
     assert lab.console.get("history")["absent"] == ["board-2"]
     board.start()
-    assert titles(console.finish()) == ["Checking the boards", "Moving applications off board-2", "Restarting board-2"]
+    assert titles(job := console.finish()) == ["Checking the boards", "Moving applications off board-2", "Restarting board-2"]
+    assert job["plan"] == plan, job
 
 
 def test_an_upload_outlives_a_failure_but_a_passphrase_does_not(t):

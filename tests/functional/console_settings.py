@@ -103,7 +103,7 @@ def test_alerts_are_tried_before_they_are_saved(t: Any) -> None:
     t.cleanups.callback(receiver.shutdown)
     settings, authority = [f"alerts.webhook={receiver.url}"], {"alerts.webhook-ca-file": receiver.authority.read_text()}
     begin_change(console, settings, {"alerts.webhook-ca-file": console.get("info")["authority"]}, "test")
-    check_failure(console, "alerts.webhook-ca-file", "No trusted connection")
+    check_failure(console, "alerts.webhook-ca-file", "no trusted connection")
     begin_change(console, [f"alerts.heartbeat-url=http://{lab.subnet}.1:9/"], {}, "test")
     check_failure(console, "alerts.heartbeat-url", "refuses the connection")
     receiver.status = 400

@@ -99,17 +99,17 @@ struct LocalImages {
 
 }  // namespace
 
-Result<std::string> image_import(linux_os::Machine& machine, const protocol::ImportImage& request) {
+Result<operations::Output> image_import(linux_os::Machine& machine,
+                                        const protocol::ImportImage& request) {
   if (request.common.kubeconfig || request.common.context || request.nodes) {
     const auto send = [&](operations::Context* context) {
       return operations::image_send(context, request);
     };
-    return TRY(run_operation(machine, protocol::request_type<protocol::ImportImage>(),
-                             request.common, send))
-        .text;
+    return run_operation(machine, protocol::request_type<protocol::ImportImage>(), request.common,
+                         send);
   }
   LocalImages local(machine.world(), image_options(machine.world(), request.dir));
-  return run_task(machine, import(&local.images, request.file));
+  return operations::as_output(run_task(machine, import(&local.images, request.file)));
 }
 
 Result<std::string> image_pull(linux_os::Machine& machine, const protocol::PullImage& request) {

@@ -1,5 +1,6 @@
 #include "firmware/console/routes/query.h"
 
+#include "firmware/admin/error_report.h"
 #include "firmware/admin/execute.h"
 
 namespace tripod::console {
@@ -9,12 +10,17 @@ namespace {
 class QueryConsole final : public operations::Console {
  public:
   void progress(std::string_view line) override { text.append(line).push_back('\n'); }
+  void warn(std::string_view phrase, const ErrorDetails& details) override {
+    reports.push_back(operations::report_of(phrase, details));
+    Console::warn(phrase, details);
+  }
   void write(std::string_view bytes) override { text += bytes; }
   bool is_open() const override { return true; }
   bool is_interactive() const override { return false; }
   Task<bool> ask() override { co_return false; }
 
   std::string text;
+  std::vector<operations::ErrorReport> reports;
 };
 
 }  // namespace
@@ -37,7 +43,8 @@ Task<Result<json::Value>> run_in_request(const Context* login, const LocalBoard*
   const operations::Output output =
       CO_TRY(co_await operations::execute(&context, entry->operation(&context, request)));
   co_return json::Object{{"text", operations::printable(warnings.text + output.text)},
-                         {"json", output.json}};
+                         {"json", output.json},
+                         {"warnings", json::write_fields(warnings.reports)}};
 }
 
 }  // namespace tripod::console

@@ -6,7 +6,7 @@
 
 namespace tripod::console {
 
-/// Returns {"text": its warnings and its output, "json": its JSON output}.
+/// Returns {"text": its log and its output, "json": its JSON output, "warnings": ErrorReports}.
 Task<Result<json::Value>> run_in_request(const Context* login, const LocalBoard* board,
                                          const operations::CatalogEntry* entry,
                                          protocol::AnyRequest request);

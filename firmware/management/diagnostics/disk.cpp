@@ -3,17 +3,28 @@
 #include <algorithm>
 
 #include "platform/base/encoding/utf8.h"
+#include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
 #include "platform/boards/system/host.h"
 
 namespace tripod::management {
 
-bool is_removable(std::string_view path) {
+Result<> check_removable(const std::string& path) {
   constexpr std::string_view removable[] = {
       "host/",      "volumes/",       "kubelet/pods/",      "log/",
       "snapshots/", "etcd-replaced-", "replicated-orphans/"};
-  return !path.contains('\0') &&
-         std::ranges::any_of(removable, [&](auto prefix) { return path.starts_with(prefix); });
+  if (path.contains('\0') ||
+      std::ranges::none_of(removable, [&](auto prefix) { return path.starts_with(prefix); })) {
+    return fail(ErrorCode::invalid,
+                path +
+                    ": expected etcd-replaced-*, or a path inside host, volumes, kubelet/pods, "
+                    "log, snapshots or replicated-orphans");
+  }
+  for (const std::string_view name : split(path, '/')) {
+    if (name.empty() || name == "." || name == "..")
+      return fail(ErrorCode::invalid, path + ": expected a path without . and ..");
+  }
+  return {};
 }
 
 Result<json::Value> disk_usage(os::Storage& storage, const Layout& layout,
@@ -42,17 +53,12 @@ Result<json::Value> disk_usage(os::Storage& storage, const Layout& layout,
     entries.push_back(json::Object{{"path", to_utf8(name)},
                                    {"bytes", bytes},
                                    {"folder", ground.kind_of(root + "/" + name) == "directory"},
-                                   {"removable", is_removable(name)}});
+                                   {"removable", check_removable(name).has_value()}});
   return json::Object{{"entries", std::move(entries)}};
 }
 
 Result<> remove_from_disk(const Layout& layout, const std::string& path) {
-  if (!is_removable(path)) {
-    return fail(ErrorCode::invalid,
-                path +
-                    ": expected etcd-replaced-*, or a path inside host, volumes, kubelet/pods, "
-                    "log, snapshots or replicated-orphans");
-  }
+  TRY(check_removable(path));
   return boards::remove_beneath(layout.data_dir, path);
 }
 

@@ -10,8 +10,8 @@ namespace tripod::management {
 /// {entries: [{path, bytes}]}: the 50 largest in the folder.
 Result<json::Value> disk_usage(os::Storage& storage, const Layout& layout, const std::string& path);
 /// Only what the board runs without: data of pods, logs, snapshots and replaced etcd data.
-bool is_removable(std::string_view path);
-/// Fails unless that holds.
+Result<> check_removable(const std::string& path);
+/// Checks that first.
 Result<> remove_from_disk(const Layout& layout, const std::string& path);
 
 }  // namespace tripod::management

@@ -7,7 +7,6 @@
 #include "firmware/backup/targets/target_access.h"
 #include "firmware/backup/targets/target_probe.h"
 #include "firmware/management/changes/probe_runner.h"
-#include "firmware/operations/provisioning/problems.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/boards/system/files.h"

@@ -5,12 +5,8 @@
 namespace tripod::operations {
 
 Result<Plan> plan_disk_removal(const Board& board, const std::string& path, const Plan& claims) {
-  if (!management::is_removable(std::string_view(path).substr(0, path.find_last_not_of('/') + 1))) {
-    return refuse({.field = "PATH", .remedies = {remedy::show_disk(board.label())}},
-                  "{} cannot be deleted; expected something inside the folders of volumes or pods, "
-                  "or an old copy of data",
-                  path);
-  }
+  TRY(explain({.field = "PATH", .remedies = {remedy::show_disk(board.label())}},
+              management::check_removable(path.substr(0, path.find_last_not_of('/') + 1))));
   Plan plan{.action = std::format("This deletes {} on {} for good.", path, board.label()),
             .losses = {{.kind = LossKind::files,
                         .subject = path,

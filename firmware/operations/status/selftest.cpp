@@ -39,8 +39,6 @@ struct Selftest {
   std::string file;  // empty for a job, whose page shows the findings
   std::vector<Finding> findings = {};
   std::string resumed_test = {};  // whose reset has interrupted this job
-
-  void add(Finding finding) { findings.push_back(std::move(finding)); }
 };
 
 Task<Result<SelftestReport>> fetch_measurements(Context* context, Board board, bool with_disk) {
@@ -98,6 +96,16 @@ Finding judge_reset(const std::string& board, PowerAction action, const Selftest
       "the other slot started, its kernel panicked, and the board came back in slot " + after.slot};
 }
 
+Finding not_tried(const Selftest& test, std::string name, const Error& reason) {
+  ErrorDetails details = details_of(reason);
+  if (details.override_flag == "force") {
+    const protocol::RunSelftest forced{.board = test.board.name, .overrides = {.force = true}};
+    details.remedies.push_back(
+        remedy::ready_to_run(forced, "test it without the safety checks").after("to go on anyway"));
+  }
+  return {std::move(name), Verdict::not_tried, reason.message, std::move(details.remedies)};
+}
+
 /// Returns the board once it is back.
 Task<Result<Board>> reset_under_test(Selftest* test, std::string name, PowerAction action) {
   Context* context = test->context;
@@ -121,15 +129,15 @@ Task<bool> test_reset(Selftest* test, std::string name, PowerAction action) {
   const auto back = co_await reset_under_test(test, name, action);
   if (!back) {
     const bool is_gone = !(co_await inspect(context, test->board.host)).answers();
-    test->add(
-        {name, is_gone ? Verdict::unfit : Verdict::not_tried,
-         is_gone ? "the board has not come back; switch it off and on" : back.error().message});
+    test->findings.push_back(
+        is_gone ? Finding{name, Verdict::unfit, "the board has not come back; switch it off and on"}
+                : not_tried(*test, name, back.error()));
     co_return false;
   }
   test->board = *back;
   const auto after = co_await fetch_measurements(context, test->board, false);
-  test->add(after ? judge_reset(test->board.name, action, test->report, *after)
-                  : Finding{name, Verdict::not_tried, after.error().message});
+  test->findings.push_back(after ? judge_reset(test->board.name, action, test->report, *after)
+                                 : not_tried(*test, name, after.error()));
   co_return after.has_value();
 }
 
@@ -160,12 +168,14 @@ Task<void> test_resets(Selftest* test, const Cluster* cluster) {
                                      std::pair("fallback", PowerAction::test_fallback)}) {
     if (std::ranges::contains(test->findings, name, &Finding::test)) continue;
     if (test->board.is_card() && action == PowerAction::test_watchdog && report.watchdog.empty()) {
-      test->add({name, Verdict::warning,
-                 "the board has none, or it is off; a board that hangs needs its plug pulled"});
+      test->findings.push_back(
+          {name, Verdict::warning,
+           "the board has none, or it is off; a board that hangs needs its plug pulled"});
     } else if (action == PowerAction::test_fallback && !report.slot_problem.empty()) {
-      test->add({name, Verdict::unfit, "it takes no updates: " + report.slot_problem});
+      test->findings.push_back(
+          {name, Verdict::unfit, "it takes no updates: " + report.slot_problem});
     } else if (!may_restart) {
-      test->add({name, Verdict::not_tried, may_restart.error().message});
+      test->findings.push_back(not_tried(*test, name, may_restart.error()));
     } else if (!co_await test_reset(test, name, action)) {
       may_restart = refuse("the test before it has not ended");
     }
@@ -230,6 +240,11 @@ Command selftest(Context* context, protocol::RunSelftest request) {
   // A cancelled call looks like a board that has not come back.
   if ((co_await async::current_scope()).cancelled())
     co_return fail(ErrorCode::cancelled, "interrupted");
+  // A reset that has failed is only a finding, so execute() would not end its cordon.
+  for (const auto& [key, work] : std::exchange(context->pending_work, {})) {
+    if (!work.stop || !co_await work.stop())
+      context->warn(work.description, {.remedies = work.remedies});
+  }
   CO_TRY(write_report(test));
   const bool is_unfit = std::ranges::contains(test.findings, Verdict::unfit, &Finding::verdict);
   Output output{

@@ -1,9 +1,6 @@
 #include "firmware/operations/status/selftest_findings.h"
 
-#include <algorithm>
-
 #include "firmware/health/thresholds.h"
-#include "platform/base/text.h"
 
 namespace tripod::operations {
 namespace {

@@ -10,7 +10,6 @@
 #include "firmware/operations/status/summary.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
-#include "platform/json/items.h"
 #include "platform/pki/authority.h"
 
 namespace tripod::operations {
@@ -126,7 +125,6 @@ bool is_quorum_doubtful(const Cluster& cluster) {
 }
 
 /// Boards of release 0.3.0 report neither Nodes nor keys, but their API tells an administrator.
-/// Boards report both since they can test alerts.
 Task<void> add_report_of_older_server(const Context* context, Board* board) {
   const auto session = api_of(*context, *board);
   if (board->status.has(protocol::Capability::alert_tests) || !board->has_leader() ||

@@ -22,12 +22,6 @@ Task<Result<protocol::AlertsReport>> test_from_board(Context* context, Board boa
   co_return outcome;
 }
 
-std::string describe_delivery(std::string_view board, std::string_view what,
-                              std::string_view failure) {
-  if (failure.empty()) return std::format("{}: the server has accepted the {}\n", board, what);
-  return std::format("{}: no {} was delivered: {}\n", board, what, failure);
-}
-
 }  // namespace
 
 Command test_alerts(Context* context, protocol::TestAlerts request) {
@@ -43,7 +37,10 @@ Command test_alerts(Context* context, protocol::TestAlerts request) {
   for (const Board& board : boards) {
     context->begin_step("Sending a test from " + board.label());
     const auto add = [&](std::string_view what, const std::string& failure) {
-      output.text += describe_delivery(board.label(), what, failure);
+      output.text +=
+          failure.empty()
+              ? std::format("{}: the server has accepted the {}\n", board.label(), what)
+              : std::format("{}: no {} was delivered: {}\n", board.label(), what, failure);
       json::ensure_array(output.json, {"results"})
           .push_back(json::Object{{"board", board.label()},
                                   {"kind", what},

@@ -1,7 +1,5 @@
 #include "firmware/operations/updates/release.h"
 
-#include <algorithm>
-
 #include "firmware/management/profile.h"
 #include "platform/archive/xz.h"
 #include "platform/base/hash/sha256.h"

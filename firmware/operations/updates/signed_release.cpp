@@ -111,12 +111,11 @@ Task<Result<Bytes>> SignedRelease::download_boot_slot(Context* context,
   context->progress(
       std::format("downloading {} ({})", image->path, human_size(static_cast<std::int64_t>(size))));
   context->begin_step("Downloading the image for " + image->manifest.board);
-  auto received = co_await management::download(
+  const Bytes packed = CO_TRY(co_await management::download(
       context->world, &channel_, image->path, static_cast<std::size_t>(size),
       [context, size](std::size_t bytes) {
         context->console.advance_step(bytes, size, ProgressUnit::bytes);
-      });
-  const Bytes packed = CO_TRY(std::move(received));
+      }));
   context->begin_step("Checking the image for " + image->manifest.board);
   co_return co_await async::run_on(context->world.storage_lane, [&]() -> Result<Bytes> {
     if (to_hex(sha256(packed)) == image->packed_sha256) return unpack_boot_slot(packed);

@@ -70,17 +70,13 @@ Task<Result<std::vector<os::Address>>> choose_servers(Context* context, const Cl
 class Targets {
  public:
   Result<> open(const Context& context, const std::vector<os::Address>& servers) {
-    std::vector<Session> sessions;
-    sessions.reserve(servers.size());
-    for (const os::Address& server : servers)
-      sessions.push_back(TRY(context.session(server.ip, server.port)));
-    // Updates need a certificate in any case, and a worker must not learn a token.
-    for (Session& session : sessions) {
+    // Sessions differ only in their address, so no connection is open after a failure.
+    for (const os::Address& server : servers) {
+      Session session = TRY(context.session(server.ip, server.port));
+      // Updates need a certificate in any case, and a worker must not learn a token.
       if (!context.admin.client_certificate_data.empty()) session.caller.token.clear();
-    }
-    for (std::size_t i = 0; i < servers.size(); ++i) {
-      connections_.emplace_back(sessions[i], slow_connect_timeout);
-      boards_.push_back({servers[i].to_string(), &connections_.back()});
+      connections_.emplace_back(session, slow_connect_timeout);
+      boards_.push_back({server.to_string(), &connections_.back()});
     }
     return {};
   }
@@ -163,10 +159,7 @@ Task<Result<std::map<std::string, Bytes>>> sign_release(Context* context, const 
     cards.push_back(*status);
   }
   std::map<std::string, Bytes> files;
-  if (source->remote) {
-    const bool is_needed = CO_TRY(source->remote->is_needed_by(cards));
-    if (!is_needed) co_return files;
-  }
+  if (source->remote && !CO_TRY(source->remote->is_needed_by(cards))) co_return files;
   for (const auto& [kind, image] : needed) {
     if (!source->remote) context->progress("checking and signing " + image.path);
     Bytes slot = CO_TRY(co_await boot_slot_of(context, source, &image));
@@ -436,10 +429,8 @@ Command update_boards(Context* context, protocol::Update request) {
   }
   CO_TRY(check_spare_votes(request.overrides, cluster, servers));
   if (request.dry_run) co_return co_await dry_run_update(context, &cluster, &source, servers);
-  if (context->checkpoint.recall("update").is_null()) {
-    const PauseNotice notice = co_await foresee_update(context, &cluster, servers);
-    context->announce(notice.plan);
-  }
+  if (context->checkpoint.recall("update").is_null())
+    context->announce((co_await foresee_update(context, &cluster, servers)).plan);
   Targets targets;
   CO_TRY(targets.open(*context, servers));
   json::Value notes;

@@ -49,11 +49,10 @@ Command update_file_pack(Context* context, protocol::PackUpdateFile request) {
         "bytes",
         request.image, image->size(), sector_bytes);
   }
-  const auto file = sign_update(context->world, manifest, std::move(*image), request.key);
-  if (!file) co_return std::unexpected(file.error());
-  CO_TRY(context->world.storage.replace_file(request.output, *file, 0644));
+  const Bytes file = CO_TRY(sign_update(context->world, manifest, std::move(*image), request.key));
+  CO_TRY(context->world.storage.replace_file(request.output, file, 0644));
   co_return Output{std::format("{}: tripod {} for {}, {} bytes\n", request.output, manifest.version,
-                               manifest.board, file->size())};
+                               manifest.board, file.size())};
 }
 
 Command update_file_show(Context* context, protocol::ShowUpdateFile request) {

@@ -7,7 +7,6 @@
 #include "firmware/web/assets.h"
 #include "platform/async/sync.h"
 #include "platform/base/hash/sha256.h"
-#include "platform/base/text.h"
 #include "platform/boards/system/host.h"
 #include "platform/http/server.h"
 

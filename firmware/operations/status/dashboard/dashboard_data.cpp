@@ -65,9 +65,9 @@ Task<Result<json::Value>> DashboardData::fetch(std::string path) {
 Task<Result<json::Value>> DashboardData::trends(std::string name) {
   name = CO_TRY(http::percent_decode(name, false));
   const Board board = CO_TRY(cluster_.find(name));
-  const auto answer = co_await call(&context_, board, "GET /v1/trends", nullptr, status_timeout);
-  if (!answer && answer.error() == ErrorCode::not_found)
+  if (!board.status.has(protocol::Capability::trends))
     co_return fail(ErrorCode::unsupported, name + " has an older release, which keeps no trends");
+  const auto answer = co_await call(&context_, board, "GET /v1/trends", nullptr, status_timeout);
   // Only numbers are passed on: a worker is not trusted.
   protocol::TrendsReport report;
   json::read_fields(CO_TRY(answer), report);

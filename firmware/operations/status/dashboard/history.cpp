@@ -15,9 +15,7 @@ struct ClusterHistory {
 
 Task<void> add_history_of(Context* context, Board board, ClusterHistory* history) {
   const auto reply = co_await call(context, board, "GET /v1/history", nullptr, history_timeout);
-  // Release 0.3.0 lacks the route, and has kept no history.
-  if (!reply && reply.error() != ErrorCode::not_found) history->absent.push_back(board.label());
-  if (!reply) co_return;
+  if (!reply) co_return history->absent.push_back(board.label());
   for (const json::Value& job : json::items_of(*reply, "jobs"))
     json::set(history->jobs.emplace_back(job), {"board"}, json::Value(board.label()));
 }
@@ -27,10 +25,10 @@ Task<json::Value> list_history(Context* context, const Cluster* cluster) {
   async::ChildScope scope(co_await async::current_scope());
   for (const Board& board : cluster->boards) {
     if (board.is_worker() || board.is_removed) continue;
-    if (board.answers()) {
-      scope.spawn(add_history_of(context, board, &history));
-    } else {
+    if (!board.answers()) {
       history.absent.push_back(board.label());
+    } else if (board.status.has(protocol::Capability::job_history)) {
+      scope.spawn(add_history_of(context, board, &history));
     }
   }
   co_await scope.join();

@@ -12,7 +12,7 @@ import {navigate} from "../lib/router.js";
 import {planCallout, planView} from "../views/plan.js";
 import {authorityOffer, trustAdvice} from "../views/trust.js";
 import {failureOf, stateBadge, stateOf, titleOf} from "./labels.js";
-import {remedyList} from "./remedies.js";
+import {remedyList, warningCallout} from "./remedies.js";
 import {detailsOfResult} from "./results.js";
 
 /** @typedef {import("../lib/jobs.js").Operation} Operation */
@@ -50,7 +50,7 @@ function question(operation) {
 
 /** @type {(job: Job) => Child} */
 export const warningsOf = ({warnings = [], warningRemedies = []}) => warnings.map((text, index) =>
-  callout("warning", box("lines", sentence(text)), remedyList(warningRemedies[index])));
+  warningCallout({message: text, remedies: warningRemedies[index]}));
 
 /** @param {Job} job */
 function nextAddress({nextURL, nextAuthority: certificate, nextAuthorityIsLocal}) {

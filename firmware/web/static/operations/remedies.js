@@ -1,7 +1,7 @@
 // The remedies of problems, errors, warnings and results, with buttons for their commands.
 
 import {action, actionLink} from "../components/dialog.js";
-import {box, link} from "../components/layout.js";
+import {box, callout, link} from "../components/layout.js";
 import {capitalized, sentence} from "../lib/format.js";
 import {otherConsole} from "../lib/jobs.js";
 import {pathOf} from "../lib/router.js";
@@ -96,3 +96,10 @@ function remedyLine(remedy) {
 /** @type {(remedies?: Remedy[] | null) => Child} */
 export const remedyList = (remedies) =>
   remedies?.length > 0 && box("remedies", remedies.map(remedyLine));
+
+/**
+ * A warning, or why a request has failed.
+ * @type {(report: {message: string, remedies?: Remedy[] | null}) => HTMLElement}
+ */
+export const warningCallout = ({message, remedies}) =>
+  callout("warning", box("lines", sentence(message)), remedyList(remedies));

@@ -4,7 +4,7 @@ import {box, callout, paragraph, strong, waiting} from "../components/layout.js"
 import {call} from "../lib/api.js";
 import {encodeCommand} from "../lib/commands.js";
 import {element, fill} from "../lib/dom.js";
-import {sentence} from "../lib/format.js";
+import {warningCallout} from "../operations/remedies.js";
 
 /** @type {(heading: string, items: {text: string}[]) => Child} */
 const section = (heading, items) => items.length > 0 && element("div", {}, strong(heading),
@@ -29,8 +29,8 @@ export const planCallout = (plan) =>
 export function planPreview(command) {
   const root = box("stack", waiting("Checking what this would do…"));
   encodeCommand(command).then((request) => call("plan", request))
-    .then(({json}) => planCallout(json.plan))
-    .catch(({message}) => callout("warning", sentence(message)))
+    .then(({json, warnings}) => [warnings.map(warningCallout), planCallout(json.plan)])
+    .catch(warningCallout)
     .then((content) => fill(root, content));
   return root;
 }

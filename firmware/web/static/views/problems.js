@@ -13,7 +13,7 @@ const problemRow = ({id, subject, severity, title, detail, message, fix, remedie
   row({key: `${id} ${subject}`, tone: severity}, [
     element("span", {class: "unseen"}, `${capitalized(severity)}: `),
     strong(title ?? subject),
-    muted(sentence(detail ?? message)),
+    !title?.endsWith(detail) && muted(sentence(detail ?? message)),
     // Whoever has started the dashboard has the command, too.
     isReadOnly() ? code(fix) : remedyList(remedies),
     detail !== message && more("Technical details", muted(message)),

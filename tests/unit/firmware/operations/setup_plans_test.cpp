@@ -105,7 +105,7 @@ TEST(setup_plans, an_update_of_a_member_stops_the_api_of_a_small_cluster) {
 }
 
 TEST(setup_plans, a_path_that_no_board_removes_is_refused_before_the_question) {
-  for (const char* path : {"etcd", "volumes", "volumes/", ""})
+  for (const char* path : {"etcd", "volumes", "volumes/", "", "host/../etcd", "log//a"})
     EXPECT_FALSE(plan_disk_removal(stopped_card("board-1"), path, {})) << path;
   const Plan claims{.losses = {{.kind = LossKind::claim_data, .subject = "shop/db"}}};
   const auto plan = plan_disk_removal(stopped_card("board-1"), "volumes/a", claims);

@@ -1,14 +1,15 @@
 // What takes the room on a board's data disk.
 
 import {button} from "../../components/dialog.js";
-import {box, buttons, callout, link, muted, pageHeader, row, rows, strong, waiting}
+import {box, buttons, link, muted, pageHeader, row, rows, strong, waiting}
   from "../../components/layout.js";
 import {query} from "../../lib/commands.js";
 import {fill} from "../../lib/dom.js";
-import {sentence, size} from "../../lib/format.js";
+import {size} from "../../lib/format.js";
 import {otherConsole} from "../../lib/jobs.js";
 import {pathOf} from "../../lib/router.js";
 import {runOperation} from "../../operations/operation_form.js";
+import {warningCallout} from "../../operations/remedies.js";
 
 /** @type {Record<string, string>} */
 const CONTENTS = {
@@ -50,7 +51,7 @@ export function diskPage(board) {
     if (document.activeElement === document.body) root.querySelector("button")?.focus();
   }
   /** @param {Error} error */
-  const showError = ({message}) => fill(root, callout("warning", sentence(message)));
+  const showError = (error) => fill(root, warningCallout(error));
 
   show("").catch(showError);
   return [pageHeader(`Disk of ${board}`, link(pathOf("boards", board), "Back to the board")), root];

@@ -1,14 +1,13 @@
 // The logs of one board. The server's is followed; the others are read on request.
 
 import {button} from "../../components/dialog.js";
-import {box, buttons, callout, link, logView, pageHeader, view, waiting}
-  from "../../components/layout.js";
+import {box, buttons, link, logView, pageHeader, view, waiting} from "../../components/layout.js";
 import {query} from "../../lib/commands.js";
 import {element, fill} from "../../lib/dom.js";
-import {sentence} from "../../lib/format.js";
 import {pathOf} from "../../lib/router.js";
 import {isReadOnly} from "../../lib/session.js";
 import {resource} from "../../lib/store.js";
+import {warningCallout} from "../../operations/remedies.js";
 
 const LINES_MAX = 500;
 
@@ -28,7 +27,7 @@ function otherLog(board, source) {
   const read = () =>
     query({command: "logs", args: [board], flags: {tail: LINES_MAX, [source]: true}}).then(
       ({text}) => fill(root, logView(SOURCES[source], text)),
-      ({message}) => fill(root, callout("warning", sentence(message))));
+      (error) => fill(root, warningCallout(error)));
   read();
   return [root, buttons(button("Read it again", read))];
 }
