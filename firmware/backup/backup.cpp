@@ -4,7 +4,6 @@
 
 #include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/admin/boards/jobs.h"
-#include "firmware/admin/boards/lock.h"
 #include "firmware/backup/commands.h"
 #include "firmware/backup/stores/stores.h"
 #include "firmware/backup/volume_transfer.h"
@@ -144,6 +143,17 @@ void warn_of_other_meaning(const Context& context, const Cluster& cluster,
   }
 }
 
+Result<> check_and_commit(const Context& context, FileSink& sink, const std::string& file,
+                          const std::string& passphrase) {
+  context.begin_step("Checking the backup");
+  context.progress("reading it back");
+  TRY(sink.sync());
+  BackupReader reader(context.world.storage, sink.temporary(), passphrase);
+  TRY(reader.read_cluster(context.world));
+  TRY(reader.check_volumes());
+  return sink.commit(file);
+}
+
 /// `tripod backup --now`
 Command run_scheduled_backup(Context* context) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
@@ -188,6 +198,12 @@ Command run_scheduled_backup(Context* context) {
 }
 
 }  // namespace
+
+std::string first_and_count(const std::vector<std::string>& items) {
+  if (items.empty()) return "";
+  return printable(items[0].substr(0, 500)) +
+         (items.size() > 1 ? std::format(" and {} more", items.size() - 1) : "");
+}
 
 bool is_in_missing_note(const std::string& note, const std::string& claim) {
   return note.starts_with(all_volumes_missing) || ("\n" + note).contains("\n" + claim + " ");
@@ -267,12 +283,13 @@ Result<> check_backup_name(const Context& context, const std::string& file,
 
 Task<Result<>> back_up_volume(Context* context, const Cluster* cluster, std::string volume,
                               std::string file, std::string passphrase) {
-  auto contents = CO_TRY(co_await gather_contents(context, cluster, true, std::move(passphrase)));
+  auto contents = CO_TRY(co_await gather_contents(context, cluster, true, passphrase));
   std::erase_if(contents.volumes, [&](const Volume& each) { return each.name != volume; });
   FileSink sink(context->world.storage, file + ".partial");
   const auto summary = CO_TRY(co_await write_backup(context, cluster, std::move(contents), &sink));
-  if (summary.saved.empty()) co_return refuse("the backup lacks {}", summary.brief_missing());
-  co_return sink.commit(file);
+  if (summary.saved.empty())
+    co_return refuse("the backup lacks {}", first_and_count(summary.missing));
+  co_return check_and_commit(*context, sink, file, passphrase);
 }
 
 Command backup(Context* context, protocol::MakeBackup request) {
@@ -301,25 +318,19 @@ Command backup(Context* context, protocol::MakeBackup request) {
     co_return fail(ErrorCode::cancelled, "interrupted");
   // The old file may have the last copy of what is missing.
   if (!summary.missing.empty() && context->world.storage.exists(file)) file += ".incomplete";
-  context->begin_step("Checking the backup");
-  context->progress("reading it back");
-  CO_TRY(sink.sync());
-  BackupReader reader(context->world.storage, sink.temporary(), passphrase);
-  CO_TRY(reader.read_cluster(context->world));
-  CO_TRY(reader.check_volumes());
-  CO_TRY(sink.commit(file));
-  // A file on a board counts, and has a name, only once it is downloaded.
+  CO_TRY(check_and_commit(*context, sink, file, passphrase));
+  // A file on a board counts only once it is downloaded.
   if (!context->checkpoint.is_on_board()) {
-    co_await record_backup(
-        context, cluster.boards,
-        {.target = file, .missing = summary.brief_missing(), .claims = summary.claims_in(file)},
-        false);
+    co_await record_backup(context, cluster.boards,
+                           {.target = file,
+                            .missing = first_and_count(summary.missing),
+                            .claims = summary.claims_in(file)},
+                           false);
   }
-  const std::string name = context->checkpoint.is_on_board() ? "The backup is ready" : file;
   Output output{
       std::format(
           "{}: {}, {}. It has the data of {} replicated volume(s), and of no other volumes.\n",
-          name, human_size(summary.size_bytes),
+          file, human_size(summary.size_bytes),
           passphrase.empty() ? "not encrypted: it has all keys and Secrets" : "encrypted",
           summary.saved.size()),
       json::Object{{"file", file},

@@ -26,13 +26,10 @@ struct BackupSummary {
 
   /// For the record of the file with that name.
   std::vector<protocol::ClaimBackup> claims_in(const std::string& name) const;
-  /// On one line of bounded length; empty if nothing is missing.
-  std::string brief_missing() const {
-    if (missing.empty()) return "";
-    return printable(missing[0].substr(0, 500)) +
-           (missing.size() > 1 ? std::format(" and {} more", missing.size() - 1) : "");
-  }
 };
+
+/// On one line of bounded length; empty without `items`.
+std::string first_and_count(const std::vector<std::string>& items);
 
 /// Takes the snapshot of the cluster's state, and lists the volumes.
 Task<Result<BackupContents>> gather_contents(Context* context, const Cluster* cluster,

@@ -10,7 +10,7 @@ namespace tripod::operations {
 /// Fails unless a backup can be written to a local file of that name.
 Result<> check_backup_name(const Context& context, const std::string& file,
                            const std::optional<std::string>& passphrase_file);
-/// Writes a backup with the data of that volume alone, or fails. It does not count as the last one.
+/// Writes and checks a backup with that volume alone. It does not count as the last one.
 Task<Result<>> back_up_volume(Context* context, const Cluster* cluster, std::string volume,
                               std::string file, std::string passphrase);
 

@@ -155,7 +155,7 @@ Task<Result<protocol::BackupRecord>> store_backup(const BackupJob* job, BackupSt
     co_return std::unexpected(warning.error());
   }
   protocol::BackupRecord made{.target = settings.target,
-                              .missing = summary.brief_missing(),
+                              .missing = first_and_count(summary.missing),
                               .claims = summary.claims_in(backup.name)};
   Result<> pruned = co_await job->lease->confirm();
   if (pruned) pruned = co_await prune(store, backup, summary, settings.retention);

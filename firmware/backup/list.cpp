@@ -43,23 +43,6 @@ struct ListedBackup {
   std::string contents_error = {};
 };
 
-/// Takes the beginning of a file, and then stops the transfer.
-class HeadSink final : public Sink {
- public:
-  explicit HeadSink(std::size_t bytes_min) : bytes_min_(bytes_min) {}
-
-  Task<Result<>> write(Bytes bytes) override {
-    content += bytes;
-    co_return is_full() ? fail(ErrorCode::too_large, "that is enough") : Result<>{};
-  }
-  bool is_full() const { return content.size() >= bytes_min_; }
-
-  Bytes content;
-
- private:
-  std::size_t bytes_min_;
-};
-
 /// With what the list of snapshots tells.
 ListedBackup list_entry(const OpenTarget& open, const StoredBackup& backup) {
   const std::string& own = open.access.own_prefix;
@@ -102,12 +85,15 @@ Task<Result<>> read_repository_contents(Context* context, const Restic* restic,
 Task<Result<Backup>> read_head_of_file(Context* context, BackupStore* store, std::string name,
                                        std::string passphrase) {
   for (const std::size_t size_bytes : head_sizes_bytes) {
-    HeadSink head(size_bytes);
-    const Result<> read = co_await store->read(name, &head);
-    const bool is_whole = !head.is_full();
+    Bytes head;
+    FunctionSink until_full([&](BytesView bytes) {
+      head += bytes;
+      return head.size() < size_bytes ? Result<>() : fail(ErrorCode::too_large, "that is enough");
+    });
+    const Result<> read = co_await store->read(name, &until_full);
+    const bool is_whole = head.size() < size_bytes;
     if (is_whole) CO_TRY(read);
-    const boards::Descriptor file =
-        CO_TRY(boards::make_memory_file(std::exchange(head.content, {})));
+    const boards::Descriptor file = CO_TRY(boards::make_memory_file(std::exchange(head, {})));
     auto state = BackupReader(context->world.storage, boards::path_of_open_file(file), passphrase)
                      .read_cluster(context->world);
     if (state || is_whole || state.error() == ErrorCode::denied) co_return state;
@@ -208,8 +194,8 @@ Command backup_list(Context* context, protocol::ListBackups request) {
   if (!request.source && (place.starts_with('/') || open.access.repository.is_folder()) &&
       cluster.boards.size() > 1)
     context->warn(
-        "This is the folder of one board. Unless the boards share it, the others may have other "
-        "backups.");
+        "this is the folder of one board. Unless the boards share it, the others may have other "
+        "backups");
   std::vector<ListedBackup> backups;
   backups.reserve(open.backups.size());
   for (const StoredBackup& backup : open.backups) backups.push_back(list_entry(open, backup));

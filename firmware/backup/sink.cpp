@@ -8,18 +8,18 @@ FileSink::~FileSink() {
   std::ignore = storage_.remove_file(temporary_);
 }
 
-Task<Result<>> FileSink::write(Bytes bytes) {
+Result<> FileSink::append(BytesView bytes) {
   // Many dirty pages would delay the syncs of etcd, and block this thread for minutes.
   constexpr std::size_t unsynced_bytes_max = 16 << 20;
   if (!file_) {
     std::ignore = storage_.remove_file(temporary_);  // an old file would keep its mode
-    file_ = CO_TRY(storage_.create_file(temporary_, 0600));
+    file_ = TRY(storage_.create_file(temporary_, 0600));
   }
-  CO_TRY(file_->append(bytes));
+  TRY(file_->append(bytes));
   unsynced_bytes_ += bytes.size();
-  if (unsynced_bytes_ < unsynced_bytes_max) co_return Result<>{};
+  if (unsynced_bytes_ < unsynced_bytes_max) return {};
   unsynced_bytes_ = 0;
-  co_return file_->sync();
+  return file_->sync();
 }
 
 Result<> FileSink::commit(const std::string& path) {

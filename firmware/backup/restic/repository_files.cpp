@@ -1,103 +1,92 @@
 #include "firmware/backup/restic/repository_files.h"
 
-#include "platform/base/check.h"
+#include "firmware/backup/stores/stores.h"
 #include "platform/base/encoding/base64.h"
 #include "platform/https/connect.h"
 
 namespace tripod::operations {
 namespace {
 
-class StoreRepositoryReader final : public RepositoryReader {
+class RestStore final : public FileStore {
  public:
-  explicit StoreRepositoryReader(std::unique_ptr<BackupStore> store) : store_(std::move(store)) {}
-
-  Task<Result<>> read(std::string path, Sink* sink) override {
-    return store_->read(std::move(path), sink);
-  }
-  std::string pack_path(std::string_view id) const override {
-    return std::format("data/{:.2}/{}", id, id);
-  }
-  Task<void> close() override { return store_->close(); }
-
- private:
-  std::unique_ptr<BackupStore> store_;
-};
-
-class RestRepositoryReader final : public RepositoryReader {
- public:
-  RestRepositoryReader(os::World world, http::NetworkOptions route, std::string repository,
-                       http::Headers headers)
+  RestStore(os::World world, http::NetworkOptions route, std::string folder, http::Headers headers)
       : server_(world, std::move(route)),
-        repository_(std::move(repository)),
+        folder_(std::move(folder)),
         headers_(std::move(headers)) {}
 
-  Task<Result<>> read(std::string path, Sink* sink) override {
-    const auto call = CO_TRY(co_await server_.open(
-        {.method = "GET", .path = rest_file_path(repository_, path), .headers = headers_},
-        Bytes()));
-    const int status = CO_TRY(co_await call->head()).status;
-    if (status != 200)
-      co_return fail(status == 404 ? ErrorCode::not_found : ErrorCode::io,
-                     std::format("the server answers with the status {}", status));
-    while (true) {
-      auto piece = CO_TRY(co_await call->read());
-      if (!piece) co_return Result<>{};
-      CO_TRY(co_await sink->write(std::move(*piece)));
-    }
+  Task<Result<>> put(std::string name, Bytes content) override {
+    return send("POST", std::move(name), std::move(content), nullptr);
   }
-  std::string pack_path(std::string_view id) const override { return std::format("data/{}", id); }
+  Task<Result<std::vector<StoredFile>>> list(std::string /*prefix*/) override {
+    co_return fail(ErrorCode::unsupported, "a REST server lists no files by name");
+  }
+  Task<Result<>> read(std::string name, Sink* sink) override {
+    return send("GET", std::move(name), {}, sink);
+  }
+  Task<Result<>> remove(std::string name) override {
+    return send("DELETE", std::move(name), {}, nullptr);
+  }
   Task<void> close() override { return server_.close(); }
 
  private:
+  Task<Result<>> send(std::string method, std::string name, Bytes body, Sink* sink) {
+    const auto call = CO_TRY(co_await server_.open(
+        {.method = method, .path = folder_ + name, .headers = headers_}, std::move(body)));
+    const int status = CO_TRY(co_await call->head()).status;
+    if (status / 100 != 2) {
+      ErrorCode code = status == 401 || status == 403 ? ErrorCode::denied : ErrorCode::io;
+      if (status == 404 && method == "GET") code = ErrorCode::not_found;
+      co_return fail(code, std::format("the server answers {} with the status {}", method, status));
+    }
+    while (true) {
+      auto piece = CO_TRY(co_await call->read());
+      if (!piece) co_return Result<>{};
+      if (sink != nullptr) CO_TRY(co_await sink->write(std::move(*piece)));
+    }
+  }
+
   Connection server_;
-  std::string repository_;
+  std::string folder_;  // ends with a slash
   http::Headers headers_;
 };
 
-}  // namespace
-
-Task<Result<std::unique_ptr<BackupStore>>> open_repository_store(Context* context,
-                                                                 node::BackupTarget target,
-                                                                 S3Access access) {
-  CHECK(target.is_restic && target.kind != node::BackupTarget::Kind::rest);
-  std::string address = target.needs_mount() ? share_mount_point : target.path;
-  if (target.kind == node::BackupTarget::Kind::s3) {
-    const https::Url url = CO_TRY(https::parse_web_url(target.url));
-    access.endpoint = https::origin_of(url);
-    address = "s3:/" + CO_TRY(http::percent_decode(url.path, false));
-  }
-  co_return co_await open_store(context, std::move(address), std::move(access), "");
-}
-
-std::string rest_file_path(std::string_view repository, std::string_view path) {
-  return std::format("{}{}{}", repository, repository.ends_with('/') ? "" : "/", path);
-}
-
-Result<std::string> rest_authorization(std::string_view credentials) {
-  const node::RestLogin login = TRY(node::parse_rest_login(credentials));
-  return "Basic " + to_base64(login.user + ":" + login.password);
-}
-
-Task<Result<std::unique_ptr<RepositoryReader>>> RepositoryReader::open(Context* context,
-                                                                       RepositoryAccess access,
-                                                                       https::Outgoing outgoing) {
-  const node::BackupTarget target = CO_TRY(node::parse_backup_target(access.target));
-  if (target.kind != node::BackupTarget::Kind::rest) {
-    auto store = CO_TRY(co_await open_repository_store(
-        context, target, {"", access.region, access.credentials, access.authority_pem, outgoing}));
-    co_return std::make_unique<StoreRepositoryReader>(std::move(store));
-  }
-  const os::World& world = context->world;
-  const https::Url url = CO_TRY(https::parse_web_url(target.url));
+Result<std::unique_ptr<FileStore>> open_rest_store(os::World world, const https::Url& url,
+                                                   const RepositoryAccess& access,
+                                                   const https::Outgoing& outgoing) {
   https::ClientContext tls;
   if (url.tls)
-    tls = CO_TRY(https::open_context(world, outgoing, {.authority_pem = access.authority_pem}));
-  http::NetworkOptions route = CO_TRY(https::route_to(world, outgoing, url, std::move(tls)));
-  http::Headers headers;
-  if (!access.credentials.empty())
-    headers.add("authorization", CO_TRY(rest_authorization(access.credentials)));
-  co_return std::make_unique<RestRepositoryReader>(world, std::move(route), url.path,
-                                                   std::move(headers));
+    tls = TRY(https::open_context(world, outgoing, {.authority_pem = access.authority_pem}));
+  http::NetworkOptions route = TRY(https::route_to(world, outgoing, url, std::move(tls)));
+  http::Headers headers{{"content-type", "application/octet-stream"}};
+  if (!access.credentials.empty()) {
+    const node::RestLogin login = TRY(node::parse_rest_login(access.credentials));
+    headers.add("authorization", "Basic " + to_base64(login.user + ":" + login.password));
+  }
+  const std::string folder = url.path.ends_with('/') ? url.path : url.path + "/";
+  return std::make_unique<RestStore>(world, std::move(route), folder, std::move(headers));
+}
+
+}  // namespace
+
+Task<Result<std::unique_ptr<FileStore>>> open_repository_files(Context* context,
+                                                               RepositoryAccess access,
+                                                               https::Outgoing outgoing) {
+  using enum node::BackupTarget::Kind;
+  const node::BackupTarget target = CO_TRY(node::parse_backup_target(access.target));
+  const std::string path = target.needs_mount() ? share_mount_point : target.path;
+  if (target.kind != s3 && target.kind != rest)
+    co_return co_await open_store(context, path, {}, "");
+  const https::Url url = CO_TRY(https::parse_web_url(target.url));
+  if (target.kind == rest) co_return open_rest_store(context->world, url, access, outgoing);
+  const std::string bucket = "s3:/" + CO_TRY(http::percent_decode(url.path, false));
+  const S3Access server{https::origin_of(url), access.region, access.credentials,
+                        access.authority_pem, outgoing};
+  co_return co_await open_store(context, bucket, server, "");
+}
+
+std::string pack_path(const RepositoryAccess& access, std::string_view id) {
+  return access.target.starts_with("restic:rest:") ? std::format("data/{}", id)
+                                                   : std::format("data/{:.2}/{}", id, id);
 }
 
 }  // namespace tripod::operations

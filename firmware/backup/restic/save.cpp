@@ -39,10 +39,6 @@ struct RepositoryJob {
   std::vector<std::string> namespace_flags = {};
 };
 
-std::string first_and_count(const std::vector<std::string>& items) {
-  return BackupSummary{.saved = {}, .missing = items}.brief_missing();
-}
-
 /// Takes over what that backup has verified.
 void continue_from(RepositoryJob& job, std::string name, RepositoryIndex index) {
   job.last_name = std::move(name);

@@ -35,7 +35,7 @@ class FileDigest final : public Sink {
 Task<Result<std::vector<std::string>>> read_packs_directly(const Verification* job,
                                                            std::vector<std::string> packs) {
   const auto reader =
-      co_await RepositoryReader::open(job->context, job->access, job->restic->outgoing());
+      co_await open_repository_files(job->context, job->access, job->restic->outgoing());
   if (!reader) co_return packs;
   std::vector<std::string> intact;
   Result<> held;
@@ -47,7 +47,7 @@ Task<Result<std::vector<std::string>>> read_packs_directly(const Verification* j
     FileDigest found;
     const Result<> read =
         co_await async::with_timeout(job->context->world.clock, direct_read_timeout,
-                                     (*reader)->read((*reader)->pack_path(packs[i]), &found));
+                                     (*reader)->read(pack_path(job->access, packs[i]), &found));
     if (!read) {
       job->context->progress(printable(read.error().message) + "; restic reads the other packs");
       break;
@@ -92,7 +92,7 @@ Task<Result<>> remove_if_unused(const Verification* job, std::string id) {
   co_return fail(ErrorCode::corrupt, std::format("the pack {} differs from what was sent", id));
 }
 
-Task<Result<bool>> lacks_snapshot_files(RepositoryReader* reader, std::vector<std::string> ids) {
+Task<Result<bool>> lacks_snapshot_files(FileStore* reader, std::vector<std::string> ids) {
   FileDigest unused;
   for (const std::string& id : ids) {
     const Result<> read = co_await reader->read("snapshots/" + id, &unused);
@@ -118,7 +118,7 @@ Task<Result<std::vector<std::string>>> list_packs(const Restic* restic) {
 Task<Result<bool>> are_snapshots_gone(Context* context, const Restic* restic,
                                       RepositoryAccess access, std::vector<std::string> ids) {
   if (const auto reader =
-          co_await RepositoryReader::open(context, std::move(access), restic->outgoing())) {
+          co_await open_repository_files(context, std::move(access), restic->outgoing())) {
     const Result<bool> lacks = co_await async::with_timeout(
         context->world.clock, direct_read_timeout, lacks_snapshot_files(reader->get(), ids));
     co_await (*reader)->close();

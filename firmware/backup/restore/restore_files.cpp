@@ -1,9 +1,6 @@
 #include "firmware/backup/restore/restore_files.h"
 
-#include <algorithm>
-
 #include "firmware/admin/boards/jobs.h"
-#include "firmware/admin/wait.h"
 #include "firmware/backup/restic/claim_job.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/kube/volumes/claim_hold.h"
@@ -59,7 +56,9 @@ Task<Result<>> recreate_volume(Context* context, Session session, json::Value vo
   const std::string name(kube::name_of(volume));
   CO_TRY(
       co_await retry(context, context->timeout, [&] { return force_volume_away(client, name); }));
-  CO_TRY(co_await client.create(resources::volumes, "", std::move(volume)));
+  const auto created = co_await client.create(resources::volumes, "", std::move(volume));
+  // The answer to an earlier attempt may have been lost.
+  if (!created && !created.error().already_exists()) CO_TRY(created);
   co_return Result<>{};
 }
 

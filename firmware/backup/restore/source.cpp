@@ -19,28 +19,20 @@ std::unexpected<Error> explain_unopened(const std::string& target, const Error& 
       target, error.message);
 }
 
-class DownloadProgress final : public Sink {
- public:
-  DownloadProgress(const Context& context, Sink& file, std::int64_t size_bytes)
-      : context_(context), file_(file), size_bytes_(size_bytes) {}
-
-  Task<Result<>> write(Bytes bytes) override {
-    const std::int64_t before = done_bytes_;
-    done_bytes_ += std::ssize(bytes);
-    context_.console.advance_step(
-        static_cast<std::uint64_t>(done_bytes_),
-        static_cast<std::uint64_t>(std::max<std::int64_t>(size_bytes_, 0)), ProgressUnit::bytes);
-    if (before / download_progress_bytes != done_bytes_ / download_progress_bytes)
-      context_.progress(std::format("{} of {}", human_size(done_bytes_), human_size(size_bytes_)));
-    return file_.write(std::move(bytes));
-  }
-
- private:
-  const Context& context_;
-  Sink& file_;
-  std::int64_t size_bytes_;
-  std::int64_t done_bytes_ = 0;
-};
+Task<Result<>> download(Context* context, FileStore* store, StoredBackup backup, FileSink* file) {
+  const std::int64_t size_bytes = std::max<std::int64_t>(backup.size_bytes, 0);
+  std::int64_t done = 0;
+  FunctionSink with_progress([&](BytesView bytes) {
+    const std::int64_t before = std::exchange(done, done + std::ssize(bytes));
+    context->console.advance_step(static_cast<std::uint64_t>(done),
+                                  static_cast<std::uint64_t>(size_bytes), ProgressUnit::bytes);
+    if (before / download_progress_bytes != done / download_progress_bytes)
+      context->progress(std::format("{} of {}", human_size(done), human_size(size_bytes)));
+    return file->append(bytes);
+  });
+  CO_TRY(co_await store->read(backup.name, &with_progress));
+  co_return file->sync();
+}
 
 Task<Result<BackupSource>> fetch_from_repository(Context* context, OpenTarget* open,
                                                  std::string name) {
@@ -120,9 +112,7 @@ Task<Result<BackupSource>> fetch_backup(Context* context, OpenTarget* open,
   source.download = std::make_unique<FileSink>(world.storage, source.path);
   context->progress(std::format("downloading {} ({}) to {}", chosen->name,
                                 human_size(chosen->size_bytes), source.path));
-  DownloadProgress progress(*context, *source.download, chosen->size_bytes);
-  CO_TRY(co_await open->store->read(chosen->name, &progress));
-  CO_TRY(source.download->sync());
+  CO_TRY(co_await download(context, open->store.get(), *chosen, source.download.get()));
   co_return source;
 }
 
@@ -228,10 +218,11 @@ Task<Result<BackupSource>> open_source(Context* context, std::string argument,
   OpenTarget open = CO_TRY(std::move(opened));
   auto source = co_await fetch_backup(context, &open, backup, claim);
   if (open.store) co_await open.store->close();
-  if (source) source->target = open.access.target;
-  if (source) source->arguments = std::format("{} --backup {}", open.access.target, source->label);
-  if (source) source->passphrase = CO_TRY(passphrase_for(*context, *options, open.access));
-  if (source) source->backups = std::move(open.backups);
+  if (!source) co_return source;
+  source->target = open.access.target;
+  source->arguments = std::format("{} --backup {}", open.access.target, source->label);
+  source->passphrase = CO_TRY(passphrase_for(*context, *options, open.access));
+  source->backups = std::move(open.backups);
   co_return source;
 }
 

@@ -80,16 +80,9 @@ std::vector<std::string_view> xml_elements(std::string_view xml, const std::stri
   return found;
 }
 
-std::vector<std::string> xml_texts(std::string_view xml, const std::string& element) {
-  std::vector<std::string> texts;
-  for (const std::string_view inside : xml_elements(xml, element))
-    texts.push_back(unescape_xml(inside));
-  return texts;
-}
-
 std::string xml_text(std::string_view xml, const std::string& element) {
-  const std::vector<std::string> texts = xml_texts(xml, element);
-  return texts.empty() ? "" : texts.front();
+  const std::vector<std::string_view> found = xml_elements(xml, element);
+  return found.empty() ? "" : unescape_xml(found.front());
 }
 
 Result<std::unique_ptr<S3Client>> S3Client::open(os::World world, Console& console,

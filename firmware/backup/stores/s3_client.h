@@ -29,9 +29,7 @@ struct S3Request {
 
 inline constexpr std::size_t s3_response_bytes_max = 8 << 20;
 
-/// The texts of all elements of that name.
-std::vector<std::string> xml_texts(std::string_view xml, const std::string& element);
-/// Of the first one; empty without one.
+/// The text of the first element of that name; empty without one.
 std::string xml_text(std::string_view xml, const std::string& element);
 /// The XML inside each element of that name.
 std::vector<std::string_view> xml_elements(std::string_view xml, const std::string& element);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "firmware/admin/wait.h"
 #include "firmware/backup/stores/s3_store.h"
 #include "firmware/kubelet/volumes/nfs.h"
 #include "firmware/node/config/smb.h"
@@ -185,7 +184,7 @@ Task<Result<std::unique_ptr<BackupStore>>> open_store(Context* context, std::str
                                           place.needs_mount() ? share_mount_point : place.path);
 }
 
-Task<std::string> warning_of_repository(BackupStore* store) {
+Task<std::string> warning_of_repository(FileStore* store) {
   // S3 lists no folders, so the repository's only top-level file has to tell.
   const auto files = co_await store->list("config");
   const auto is_config = [](const StoredFile& file) {

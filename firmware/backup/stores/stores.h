@@ -27,7 +27,7 @@ Task<Result<std::unique_ptr<BackupStore>>> open_store(Context* context, std::str
                                                       S3Access access, std::string smb_credentials);
 /// For a store of backup files that holds a repository of restic: its target may lack "restic:".
 /// Empty for other stores, and for one that may not be listed.
-Task<std::string> warning_of_repository(BackupStore* store);
+Task<std::string> warning_of_repository(FileStore* store);
 /// Of the names of that cluster's backups.
 Task<Result<std::string>> backup_prefix(Context* context, const Cluster* cluster);
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "firmware/admin/wait.h"
 #include "firmware/backup/restic/repository_files.h"
 #include "firmware/backup/targets/target_access.h"
 #include "firmware/management/changes/probe_runner.h"
@@ -20,80 +19,6 @@ constexpr Duration probe_storage_timeout = std::chrono::seconds(25);
 /// restic derives its key slowly on a small board.
 constexpr Duration probe_repository_timeout =
     management::probe_silence_max - std::chrono::seconds(5);
-
-/// Each call fails with `denied` if the server forbids it.
-class ProbeFile {
- public:
-  virtual ~ProbeFile() = default;
-  virtual Task<Result<>> write(Bytes content) = 0;
-  virtual Task<Result<Bytes>> read() = 0;
-  virtual Task<Result<>> remove() = 0;
-  /// Whether the server's listing lacks the file, or is forbidden. A REST server has no separate
-  /// right to list.
-  virtual Task<bool> is_unlisted(std::int64_t /*size_bytes*/) { co_return false; }
-};
-
-class StoreProbeFile final : public ProbeFile {
- public:
-  explicit StoreProbeFile(BackupStore& store) : store_(store) {}
-
-  Task<Result<>> write(Bytes content) override {
-    name_ = "tripod-test-" + to_hex(sha256(content)).substr(0, 16);
-    // As for a backup, a listing shows first how an S3 server addresses the bucket.
-    const auto listed = co_await store_.list(name_);
-    if (!listed && listed.error() != ErrorCode::denied) co_return std::unexpected(listed.error());
-    co_return co_await store_.put(name_, std::move(content));
-  }
-  Task<Result<Bytes>> read() override {
-    MemorySink file;
-    CO_TRY(co_await store_.read(name_, &file));
-    co_return std::move(file.content);
-  }
-  Task<Result<>> remove() override { return store_.remove(name_); }
-  Task<bool> is_unlisted(std::int64_t size_bytes) override {
-    const auto listed = co_await store_.list(name_);
-    co_return !listed || !std::ranges::contains(*listed, size_bytes, &StoredFile::size_bytes);
-  }
-
- private:
-  BackupStore& store_;
-  std::string name_;
-};
-
-/// A REST server takes only the files of a repository, named by their SHA-256. This one is a pack,
-/// because restic passes over a pack that no index lists.
-class RestProbeFile final : public ProbeFile {
- public:
-  RestProbeFile(Connection& server, std::string repository, http::Headers headers)
-      : server_(server), repository_(std::move(repository)), headers_(std::move(headers)) {}
-
-  Task<Result<>> write(Bytes content) override {
-    path_ = rest_file_path(repository_, "data/" + to_hex(sha256(content)));
-    CO_TRY(co_await send("POST", std::move(content)));
-    co_return Result<>{};
-  }
-  Task<Result<Bytes>> read() override { return send("GET", {}); }
-  Task<Result<>> remove() override {
-    CO_TRY(co_await send("DELETE", {}));
-    co_return Result<>{};
-  }
-
- private:
-  Task<Result<Bytes>> send(std::string method, Bytes body) {
-    auto answer =
-        CO_TRY(co_await server_.send({.method = method, .path = path_, .headers = headers_},
-                                     std::move(body), probe_request_timeout));
-    const int status = answer.head.status;
-    if (status / 100 == 2) co_return std::move(answer.body);
-    co_return fail(status == 401 || status == 403 ? ErrorCode::denied : ErrorCode::io,
-                   std::format("the server answers {} with the status {}", method, status));
-  }
-
-  Connection& server_;
-  std::string repository_;
-  http::Headers headers_;
-  std::string path_;
-};
 
 class TargetProbe {
  public:
@@ -127,16 +52,23 @@ class TargetProbe {
     return target_.kind == Kind::smb ? "smb-credentials-file" : "target";
   }
 
-  Task<Result<>> try_storage() {
+  Task<Result<std::unique_ptr<FileStore>>> open_files() {
+    RepositoryAccess repository;
     if (target_.is_restic) {
-      const RepositoryAccess access = CO_TRY(repository_access_of(profile_));
-      restic_ = CO_TRY(co_await Restic::open(&context_, access));
+      repository = CO_TRY(repository_access_of(profile_));
+      restic_ = CO_TRY(co_await Restic::open(&context_, repository));
     }
-    if (target_.kind == Kind::rest) co_return co_await try_rest_server();
-    auto opening = target_.kind == Kind::s3 ? open_bucket() : open_folder();
-    const auto store = CO_TRY(co_await std::move(opening));
-    StoreProbeFile file(*store);
-    Result<> tried = co_await try_file(&file);
+    if (target_.kind == Kind::s3) CO_TRY(co_await reach(settings_.s3_ca_file, "s3-ca-file"));
+    if (target_.kind == Kind::rest) CO_TRY(co_await reach(settings_.rest_ca_file, "rest-ca-file"));
+    if (restic_)
+      co_return co_await open_repository_files(&context_, repository, restic_->outgoing());
+    co_return co_await open_store(&context_, settings_.target, s3_access_of(settings_, profile_),
+                                  profile_.text_of(settings_.smb_credentials_file));
+  }
+
+  Task<Result<>> try_storage() {
+    const auto store = CO_TRY(co_await open_files());
+    Result<> tried = co_await try_file(store.get());
     if (tried && !target_.is_restic) {
       if (std::string warning = co_await warning_of_repository(store.get()); !warning.empty())
         found_.warnings.push_back(std::move(warning));
@@ -145,43 +77,12 @@ class TargetProbe {
     co_return tried;
   }
 
-  Task<Result<std::unique_ptr<BackupStore>>> open_folder() {
-    if (!target_.is_restic)
-      return open_store(&context_, settings_.target, {},
-                        profile_.text_of(settings_.smb_credentials_file));
-    return open_repository_store(&context_, target_, {});
-  }
-
-  Task<Result<std::unique_ptr<BackupStore>>> open_bucket() {
-    S3Access access = s3_access_of(settings_, profile_);
-    const https::Url url =
-        CO_TRY(https::parse_web_url(target_.is_restic ? target_.url : access.endpoint));
-    const auto server = CO_TRY(co_await reach(url, access.authority_pem, "s3-ca-file"));
-    co_await server->close();
-    if (!target_.is_restic) co_return co_await open_store(&context_, settings_.target, access, "");
-    access.outgoing = restic_->outgoing();
-    co_return co_await open_repository_store(&context_, target_, std::move(access));
-  }
-
-  Task<Result<>> try_rest_server() {
-    const https::Url url = CO_TRY(https::parse_web_url(target_.url));
-    http::Headers headers{{"content-type", "application/octet-stream"}};
-    if (!settings_.rest_credentials_file.empty()) {
-      headers.add("authorization",
-                  CO_TRY(rest_authorization(profile_.text_of(settings_.rest_credentials_file))));
-    }
-    const auto server =
-        CO_TRY(co_await reach(url, profile_.text_of(settings_.rest_ca_file), "rest-ca-file"));
-    RestProbeFile file(*server, url.path, std::move(headers));
-    Result<> tried = co_await try_file(&file);
-    co_await server->close();
-    co_return tried;
-  }
-
   /// Any answer will do. It tells a wrong address or certificate from a wrong login.
-  Task<Result<std::unique_ptr<Connection>>> reach(https::Url url, std::string authority_pem,
-                                                  std::string ca_key) {
+  Task<Result<>> reach(std::string ca_file, std::string ca_key) {
     const os::World& world = context_.world;
+    const https::Url url =
+        CO_TRY(https::parse_web_url(target_.is_restic ? target_.url : settings_.s3_endpoint));
+    const std::string authority_pem = profile_.text_of(ca_file);
     const https::Outgoing outgoing =
         restic_ ? restic_->outgoing() : profile_.with_ca_content(settings_.outgoing);
     https::ClientContext tls;
@@ -190,11 +91,11 @@ class TargetProbe {
                            https::open_context(world, outgoing, {.authority_pem = authority_pem})));
     http::NetworkOptions route = CO_TRY(https::route_to(world, outgoing, url, std::move(tls)));
     const std::string next_hop = route.host;
-    auto server = std::make_unique<Connection>(world, std::move(route));
+    Connection server(world, std::move(route));
     const auto answer =
-        co_await server->send({.method = "HEAD", .path = url.path}, {}, probe_request_timeout);
-    if (answer) co_return server;
-    co_await server->close();
+        co_await server.send({.method = "HEAD", .path = url.path}, {}, probe_request_timeout);
+    co_await server.close();
+    if (answer) co_return Result<>{};
     co_return std::unexpected(unreached_error(next_hop, answer.error(), address_key(), ca_key));
   }
 
@@ -220,27 +121,46 @@ class TargetProbe {
             "it is neither read-only nor full"};
   }
 
-  Task<Result<>> try_file(ProbeFile* file) {
+  Task<Result<>> put(FileStore* store, std::string name, Bytes content) {
+    // As for a backup, a listing shows first how an S3 server addresses the bucket.
+    if (target_.kind != Kind::rest) {
+      const auto listed = co_await store->list(name);
+      if (!listed && listed.error() != ErrorCode::denied) CO_TRY(listed);
+    }
+    co_return co_await store->put(name, std::move(content));
+  }
+
+  Task<Result<>> try_file(FileStore* store) {
     const Bytes content =
         std::format("tripod has tested this target. This file can be deleted. {:016x}\n",
                     context_.world.entropy.next());
-    if (const Result<> written = co_await file->write(content); !written) {
+    // A REST server takes only the files of a repository, named by their SHA-256. This one is a
+    // pack, because restic passes over a pack that no index lists.
+    const std::string id = to_hex(sha256(content));
+    const std::string name =
+        target_.kind == Kind::rest ? "data/" + id : "tripod-test-" + id.substr(0, 16);
+    if (const Result<> written = co_await put(store, name, content); !written) {
       const auto [key, text] = describe_unwritten(written.error());
       context_.progress(written.error().message);
       co_return explain({.field = key}, {written.error().code, text});
     }
-    Result<> verified = co_await verify(file, content);
-    if (!co_await file->remove() && verified)
+    Result<> verified = co_await verify(store, name, content);
+    if (!co_await store->remove(name) && verified)
       found_.warnings.emplace_back(
           "the server does not let tripod delete, so old backups and a small test file will stay "
           "there");
     co_return verified;
   }
 
-  Task<Result<>> verify(ProbeFile* file, Bytes content) {
-    const auto read = co_await file->read();
-    const bool is_unlisted = co_await file->is_unlisted(std::ssize(content));
-    if (read && *read == content) {
+  Task<Result<>> verify(FileStore* store, std::string name, Bytes content) {
+    MemorySink file;
+    const Result<> read = co_await store->read(name, &file);
+    const auto listed = co_await store->list(name);
+    // A REST server has no separate right to list.
+    const bool is_unlisted =
+        target_.kind != Kind::rest &&
+        (!listed || !std::ranges::contains(*listed, std::ssize(content), &StoredFile::size_bytes));
+    if (read && file.content == content) {
       if (is_unlisted && target_.is_restic)
         co_return refuse({.field = login_key()},
                          "this login may not list the files, which these backups need");
@@ -283,7 +203,6 @@ Task<Result<>> probe_target(Context* context, const Profile* profile, TargetFind
   const node::BackupSection settings = CO_TRY(profile->config()).backup;
   const node::BackupTarget target = CO_TRY(node::parse_backup_target(settings.target));
   TargetProbe probe(*context, *profile, settings, target, *found);
-
   const Result<> probed = co_await probe.run();
   if (probed) co_return Result<>{};
   Error failure = probed.error();

@@ -22,6 +22,17 @@ Loss loss_of_present_files(const std::string& claim, const std::string& board,
           std::format("the files that {} has now, also those that are newer", claim)};
 }
 
+std::vector<Loss> losses_of_stale_copies(const Volume& volume) {
+  std::vector<Loss> losses;
+  for (const Volume::Copy& copy : volume.copies) {
+    if (copy.current) continue;
+    Loss& loss = losses.emplace_back(Loss{LossKind::claim_data, volume.claim, copy.board});
+    loss.text = std::format("any stale copy of {} on {}, which may be newer than the backup",
+                            volume.claim, copy.board);
+  }
+  return losses;
+}
+
 Result<Plan> plan_volume_import(const ClaimRestoreFacts& facts, const Volume& volume,
                                 const protocol::RestoreVolume& request) {
   TRY(check_restorable(volume, request));
@@ -29,7 +40,7 @@ Result<Plan> plan_volume_import(const ClaimRestoreFacts& facts, const Volume& vo
     return refuse(
         "the saved data take {} bytes, and {} has only {}; raise the claim's storage request",
         facts.saved_bytes, facts.claim, volume.size_bytes);
-  if (request.if_lost) return Plan();
+  if (request.if_lost) return Plan{.losses = losses_of_stale_copies(volume)};
   std::optional<std::uint64_t> bytes;
   if (volume.used_percent) bytes = static_cast<std::uint64_t>(volume.used_bytes);
   return Plan{.losses = {loss_of_present_files(facts.claim, volume.primary(), bytes)}};
@@ -41,7 +52,8 @@ Result<Plan> plan_folder_swap(const ClaimRestoreFacts& facts,
     return text_at(pod, "spec", "nodeName") == facts.new_board &&
            text_at(pod, "status", "phase") == "Running" && !kube::is_deleting(pod);
   };
-  if (!request.stop_pods && std::ranges::any_of(facts.pods, has_it_mounted))
+  const bool keeps_folder = request.if_lost && facts.has_files;
+  if (!request.stop_pods && !keeps_folder && std::ranges::any_of(facts.pods, has_it_mounted))
     return refuse_without_stop(facts.claim);
   Plan plan;
   if (facts.new_board == facts.board) {

@@ -35,11 +35,11 @@ Task<Result<std::string>> run_repair(Context* context, Board board, Volume volum
 Task<Result<bool>> is_being_repaired(Context* context, const Cluster* cluster, Volume volume) {
   if (volume.is_offline() || !volume.has_data()) co_return false;
   const Board board = CO_TRY(cluster->find(volume.primary()));
-  const auto known = co_await ask_about_repair(context, board, "GET", volume.name);
-  if (!known && known.error() == ErrorCode::not_found)
+  if (!board.status.has(protocol::Capability::jobs))  // repairs came with the same release
     co_return refuse({.remedies = {remedy::update()}},
                      "{} runs a release that cannot repair volumes; update it first", board.name);
-  co_return text_at(CO_TRY(known), "state") == "running";
+  const json::Value repair = CO_TRY(co_await ask_about_repair(context, board, "GET", volume.name));
+  co_return text_at(repair, "state") == "running";
 }
 
 Remedy undo_repair(const Context& context, const std::string& claim, const std::string& file) {
@@ -50,18 +50,6 @@ Remedy undo_repair(const Context& context, const std::string& claim, const std::
           : remedy::ready_to_run(protocol::RestoreVolume{.claim = claim, .source = file},
                                  "restore " + claim);
   return std::move(restore).after("to go back to its state before, without later writes");
-}
-
-/// The file is read back, because it is all that is left of the old state.
-Task<Result<>> save_and_check(Context* context, const Cluster* cluster, Volume volume,
-                              std::string file, std::string passphrase) {
-  CO_TRY(co_await back_up_volume(context, cluster, volume.name, file, passphrase));
-  context->begin_step("Checking the saved copy");
-  BackupReader reader(context->world.storage, file, passphrase);
-  CO_TRY(reader.read_cluster(context->world));
-  const auto index = CO_TRY(reader.check_volumes());
-  CO_TRY(find_saved(index, volume.name));
-  co_return Result<>{};
 }
 
 }  // namespace
@@ -88,8 +76,8 @@ Command volume_repair(Context* context, protocol::RepairVolume request) {
   if (request.dry_run) co_return dry_run_output(plan);
   CO_TRY(co_await context->confirm(plan));
   const Board board = CO_TRY(cluster.find(volume.primary()));
-  if (const auto saved = co_await save_and_check(context, &cluster, volume, file, passphrase);
-      !saved)
+  const Result<> saved = co_await back_up_volume(context, &cluster, volume.name, file, passphrase);
+  if (!saved)
     co_return wrap("nothing was changed, because the volume could not be saved", saved.error());
   if (passphrase.empty())
     context->warn("the backup is not encrypted: it also has all keys and Secrets");

@@ -55,6 +55,7 @@ TEST(ClaimRestorePlan, stops_only_pods_that_return_and_only_if_asked) {
   EXPECT_EQ(details_of(plan_claim_restore(facts, {}).error()).override_flag, "stop-pods");
   EXPECT_EQ(plan_claim_restore(facts, {.stop_pods = true}).value().pauses.at(0).subject,
             "shop/db-0");
+  EXPECT_TRUE(plan_claim_restore(facts, {.if_lost = true}).value().losses.empty());
   facts.holds_are_known = refuse("an old board");
   EXPECT_FALSE(plan_claim_restore(facts, {.stop_pods = true}));
   facts.holds_are_known = {};
@@ -69,6 +70,8 @@ TEST(ClaimRestorePlan, a_volume_must_take_the_data_and_be_lost_if_that_is_asked)
   EXPECT_EQ(details_of(plan_claim_restore(facts, {.if_lost = true}).error()).field, "if-lost");
   facts.volume = volume_in("Lost");
   EXPECT_TRUE(plan_claim_restore(facts, {.if_lost = true}).value().losses.empty());
+  facts.volume->copies.push_back({"b", false, false});
+  EXPECT_EQ(plan_claim_restore(facts, {.if_lost = true}).value().losses.at(0).board, "b");
   facts.saved_bytes = 1001;
   EXPECT_FALSE(plan_claim_restore(facts, {}));
 }
