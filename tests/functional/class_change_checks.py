@@ -26,7 +26,7 @@ def test_the_size_follows_the_files_and_the_room(t):
     before = lab.kubectl("get", "pvc,pv", "-o=json").out
     for message, *words in [("expected a namespace and a claim", "db"), ("there is no claim", "default/none"), ("not a local-path", "default/nfs")]:
         mock.refused(message, "volume", "replicate", *words)
-    for message, size in [("expected a size", "5"), ("expected a size", "big"), ("at least 32Mi", "16Mi"), ("expected --size from 32Mi", "4000Gi")]:
+    for message, size in [("expected a size", "5"), ("expected a size", "big"), ("at least 32Mi", "16Mi"), ("choose a size from 32Mi", "4000Gi")]:
         mock.refused(message, *REPLICATE, f"--size={size}")
     lab.refused("cannot hold replicated volumes", *REPLICATE)
     mock.refused("nothing was changed", *REPLICATE, "--size=32Mi")
