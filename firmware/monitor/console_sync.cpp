@@ -50,19 +50,17 @@ Task<void> ConsoleSync::on_survey(const Context* context, const Cluster* cluster
 Task<Result<>> ConsoleSync::sync_consoles(const Context* context, const Cluster* cluster,
                                           std::string own_name) {
   const std::vector<Board> boards = updatable_consoles(*cluster);
-  if (boards.empty()) co_return Result<>{};
-  const std::vector<protocol::ConsoleStatus> statuses = console_facts_of(*cluster).consoles;
-  if (boards.front().name != own_name ||
+  if (boards.empty() || boards.front().name != own_name ||
       std::ranges::any_of(cluster->boards, takes_part_in_operation))
     co_return Result<>{};
-  const protocol::ConsoleStatus& own = statuses.front();
+  const protocol::ConsoleStatus& own = *boards.front().status.console;
+  const auto all_share = [&](auto field) {
+    return std::ranges::all_of(
+        boards, [&](const Board& board) { return (*board.status.console).*field == own.*field; });
+  };
   // A board that has missed a new password must not bring its older key back.
-  if (std::ranges::count(statuses, own.password_id, &protocol::ConsoleStatus::password_id) !=
-      std::ssize(statuses))
-    co_return Result<>{};
-  const bool boards_agree =
-      std::ranges::count(statuses, own.certificate_id, &protocol::ConsoleStatus::certificate_id) ==
-      std::ssize(statuses);
+  if (!all_share(&protocol::ConsoleStatus::password_id)) co_return Result<>{};
+  const bool boards_agree = all_share(&protocol::ConsoleStatus::certificate_id);
   // A check verifies a signature, which is too much for every round.
   const WallTime hour = std::chrono::floor<std::chrono::hours>(context->world.clock.wall_now());
   std::string inputs = to_rfc3339(hour) + own.certificate_id + cluster->virtual_ip +

@@ -2,6 +2,9 @@
 The tests build on each other."""
 
 import json
+import re
+import signal
+from pathlib import Path
 
 from console_client import Console, check_words
 from harness import Background, tripod_cluster
@@ -12,6 +15,10 @@ PLACE, CLUSTER, LONG = Place(), False, True
 
 def apps(lab, *words: str) -> dict[str, dict]:
     return {each["name"]: each for each in lab.tripod("apps", "-o=json", *words).json()["apps"]}
+
+
+def is_caught(pid: int, number: int) -> bool:
+    return bool(int(re.search(r"SigCgt:\s+(\w+)", Path(f"/proc/{pid}/status").read_text())[1], 16) >> (number - 1) & 1)
 
 
 def deploy(lab, name: str, board: str, **spec: object) -> None:
@@ -93,6 +100,12 @@ def test_pauses_are_named_beforehand(t) -> None:
     assert pauses("reboot", "board-1", "--no-drain") == {"web": "until-back", "zigbee": "until-back"}
     assert pauses("reboot", "board-3") == {}
     assert "default/narrow pauses, and may have to wait" in lab.refused("nothing was changed", "shutdown", "board-2", stdin="no\n").err
+    with lab.background("shutdown", "board-2", stdin="ye") as asking:
+        asking.wait_for_line("its plan", lambda line: "default/narrow" in line, lab.timeout)
+        lab.until("it asks", lambda: is_caught(asking.child.pid, signal.SIGINT))
+        asking.child.send_signal(signal.SIGINT)
+        asking.wait_for_line("its error", lambda line: "nothing was changed" in line)
+        assert asking.child.wait(lab.timeout) == -signal.SIGINT, asking.lines
     file = t.folder / "new.update"
     lab.tripod("update-file", "pack", "--board=qemu-q35", "--build=1", "--image", t.write("slot", "x" * 4096), "--key", lab.pki / "update.key",
                "--output", file)

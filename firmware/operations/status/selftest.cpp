@@ -42,10 +42,9 @@ struct Selftest {
 };
 
 Task<Result<SelftestReport>> fetch_measurements(Context* context, Board board, bool with_disk) {
-  const auto reply =
-      co_await call(context, board, "POST /v1/selftest", json::Object{{"disk", with_disk}});
+  const json::Value request = json::Object{{"disk", with_disk}};
   SelftestReport report;
-  json::read_fields(CO_TRY(reply), report);
+  json::read_fields(CO_TRY(co_await call(context, board, "POST /v1/selftest", request)), report);
   co_return report;
 }
 
