@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "firmware/admin/boards/jobs.h"
-#include "firmware/admin/boards/lock.h"
 #include "firmware/backup/backup.h"
 #include "firmware/backup/commands.h"
 #include "firmware/backup/lease.h"

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "firmware/admin/boards/lock.h"
 #include "firmware/backup/backup.h"
 #include "firmware/backup/commands.h"
 #include "firmware/backup/namespaces/saved_namespace.h"

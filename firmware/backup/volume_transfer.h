@@ -19,8 +19,7 @@ struct Transfer {
   /// A request without an effect, which keeps it open. Of a snapshot, it fails if that is
   /// unreadable.
   Task<Result<>> touch(bool is_import) const;
-  /// Removes the snapshot, or an import that was not committed. It also works after an
-  /// interruption.
+  /// Removes the snapshot, or an import that was not committed, also after an interruption.
   Task<void> discard() const;
 };
 

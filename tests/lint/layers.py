@@ -110,7 +110,7 @@ ROOMS = {
     "firmware/admin": ("text.h", "errors.h", "plan.h", "console.h", "wait.h", "api", "checkpoint.h", "context.h", "boards", "changes", "consoles", "."),
     "firmware/backup": ("sink.h", "stored_backup.h", "backup_file.h", "lease.h", "volume_transfer.h", "backup.h", "commands.h", "stores", "restic",
                         "targets", "restore", "namespaces", "."),
-    "firmware/operations": ("operations.h", "provisioning", "apps", "volumes", "cluster", "settings", "setup", "deploy", "updates", "status", "."),
+    "firmware/operations": ("operations.h", "provisioning", "apps", "cluster", "volumes", "settings", "setup", "deploy", "updates", "status", "."),
     "firmware/kube": (".", "diagnostics", "nodes", "pods", "volumes", "ingress", "values", "match", "schema", "structural", "cel", "decode", "protobuf", "patch", "fields", "defaults", "quota",
                       "validation", "openapi",
                       "bootstrap", "dns", "client"),

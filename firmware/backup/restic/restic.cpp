@@ -219,8 +219,7 @@ Result<> Restic::use_access(const RepositoryAccess& access) {
 Task<Result<Restic>> Restic::open(Context* context, RepositoryAccess access) {
   Restic restic(*context);
   CO_TRY(restic.use_access(access));
-  const Bytes version = (co_await restic.read({"version"})).value_or("");
-  CO_TRY(check_restic_version(version));
+  CO_TRY(check_restic_version((co_await restic.read({"version"})).value_or("")));
   const node::BackupTarget place = CO_TRY(node::parse_backup_target(access.target));
   if (place.needs_mount()) CO_TRY(co_await mount_share(context->world, place, access.credentials));
   co_return restic;

@@ -20,8 +20,7 @@ Result<> read_smb_credentials(const Context& context, const protocol::TargetOpti
                               std::string& text) {
   if (!options.smb_credentials_file) return {};
   TRY(read_if_given(context, options.smb_credentials_file, text));
-  if (const auto login = node::parse_smb_login(text); !login)
-    return explain({.field = "smb-credentials-file"}, login.error());
+  TRY(explain({.field = "smb-credentials-file"}, node::parse_smb_login(text)));
   return {};
 }
 

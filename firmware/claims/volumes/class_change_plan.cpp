@@ -79,8 +79,7 @@ std::string definition_change(const json::Value& object, std::string_view size) 
   if (const auto release = kube::annotation(object, "meta.helm.sh/release-name"); !release.empty())
     return std::format(
         "in the values of the Helm release {}, set the storage class to replicated and the size to "
-        "{} "
-        "(in most charts persistence.storageClass and persistence.size)",
+        "{} (in most charts persistence.storageClass and persistence.size)",
         release, size);
   if (const auto owner = kube::controller_of(object))
     return std::format("in the {} {}, set the storage class to replicated and the size to {}",
@@ -133,8 +132,7 @@ Result<ClassChangePlan> plan_class_change(const ClassChangeFacts& facts,
   Plan plan = TRY(plan_pod_stops(facts.pods, claim));
   plan.action = std::format(
       "This copies {0} ({1}) to a replicated volume of {2}, on {3} and a second board. The old "
-      "data "
-      "stay on {3}.",
+      "data stay on {3}.",
       claim, human_size(static_cast<std::int64_t>(facts.used_bytes)), volume_size_text(size),
       facts.board);
   if (const auto flux = kube::label(facts.claim, "kustomize.toolkit.fluxcd.io/name"); !flux.empty())
@@ -143,8 +141,7 @@ Result<ClassChangePlan> plan_class_change(const ClassChangeFacts& facts,
   if (!facts.has_spare_vote)
     plan.notes.emplace_back(
         "The cluster has no vote to spare, so writes to the volume will stop if either of its "
-        "boards fails. "
-        "A further board that votes, such as a witness, prevents that.");
+        "boards fails. A further board that votes, such as a witness, prevents that.");
   for (const json::Value& pod : facts.pods) {
     const std::string_view name = kube::name_of(pod);
     // If the change fails, that is the only board with its data.

@@ -2,7 +2,6 @@
 
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
-#include "platform/json/items.h"
 
 namespace tripod::operations {
 namespace {

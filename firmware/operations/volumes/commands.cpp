@@ -6,23 +6,13 @@
 
 #include "firmware/backup/restore/restore_claim.h"
 #include "firmware/backup/restore/source.h"
-#include "firmware/backup/targets/target_access.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/volumes/claim_pause.h"
 #include "firmware/claims/volumes/volume_plans.h"
+#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/operations.h"
 
 namespace tripod::operations {
-namespace {
-
-/// An empty `target` means the cluster's.
-Task<Result<bool>> means_repository(Context* context, std::string target, const Cluster* cluster,
-                                    const protocol::TargetOptions* options) {
-  if (!target.empty()) co_return target.starts_with(node::restic_scheme);
-  co_return CO_TRY(co_await find_target_access(context, "", cluster, options)).is_repository();
-}
-
-}  // namespace
 
 Command volume_list(Context* context, protocol::ListVolumes) {
   const Cluster cluster = CO_TRY(co_await observe_cluster(context));
@@ -46,12 +36,13 @@ Command volume_list(Context* context, protocol::ListVolumes) {
 }
 
 Command volume_restore(Context* context, protocol::RestoreVolume request) {
-  const Cluster cluster =
-      CO_TRY(co_await (request.dry_run ? find_cluster(context) : lock_cluster(context)));
-  if (request.dry_run) context->confirmed_id.clear();
+  const Cluster cluster = CO_TRY(co_await find_or_lock_cluster(context, request.dry_run));
   CO_TRY(co_await check_no_class_change(context, &cluster, request.claim));
   const std::string target = request.source.value_or("");
-  if (CO_TRY(co_await means_repository(context, target, &cluster, &request.target)))
+  std::string place = target;
+  if (place.empty())
+    place = CO_TRY(co_await find_target_access(context, "", &cluster, &request.target)).target;
+  if (place.starts_with(node::restic_scheme))
     co_return co_await restore_one_claim(context, cluster, &request);
   const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, request.claim));
@@ -89,9 +80,7 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
 
 Command volume_promote(Context* context, protocol::PromoteVolume request) {
   context->begin_step("Looking for a copy");
-  const Cluster cluster =
-      CO_TRY(co_await (request.dry_run ? find_cluster(context) : lock_cluster(context)));
-  if (request.dry_run) context->confirmed_id.clear();
+  const Cluster cluster = CO_TRY(co_await find_or_lock_cluster(context, request.dry_run));
   CO_TRY(cluster.api(*context));
   const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, request.claim));

@@ -3,6 +3,7 @@
 #include "firmware/backup/backup_file.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/claims/volumes/volume_plans.h"
+#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/operations.h"
 
 namespace tripod::operations {
@@ -59,9 +60,7 @@ Command volume_repair(Context* context, protocol::RepairVolume request) {
   const std::string file = request.file;
   const std::string passphrase =
       CO_TRY(read_passphrase(context->world, request.passphrase_file.value_or("")));
-  const Cluster cluster =
-      CO_TRY(co_await (request.dry_run ? find_cluster(context) : lock_cluster(context)));
-  if (request.dry_run) context->confirmed_id.clear();
+  const Cluster cluster = CO_TRY(co_await find_or_lock_cluster(context, request.dry_run));
   CO_TRY(cluster.api(*context));
   const VolumeListing listing = CO_TRY(co_await list_volumes(context, &cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, request.claim));

@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <map>
 
-#include "firmware/admin/boards/lock.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/volume_plans.h"
 #include "firmware/kube/volumes/class_change.h"
-#include "firmware/operations/provisioning/steps.h"
+#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/volumes/class_change/commands.h"
 #include "firmware/storage/api/objects.h"
-#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations {
@@ -175,9 +173,7 @@ Task<Result<>> check_no_class_change(Context* context, const Cluster* cluster, s
 
 Command volume_remove_old(Context* context, protocol::RemoveOldVolume request) {
   context->begin_step("Looking for the old data");
-  Cluster cluster =
-      CO_TRY(co_await (request.dry_run ? find_cluster(context) : lock_cluster(context)));
-  if (request.dry_run) context->confirmed_id.clear();
+  Cluster cluster = CO_TRY(co_await find_or_lock_cluster(context, request.dry_run));
   OldDataFacts facts = CO_TRY(co_await observe_old_data(context, &cluster, request.claim));
   const Plan plan = CO_TRY(plan_old_data_removal(facts, context->options.yes));
   if (request.dry_run) co_return dry_run_output(plan);

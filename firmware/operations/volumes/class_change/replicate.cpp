@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "firmware/admin/boards/lock.h"
 #include "firmware/apiserver/registry/lifecycle.h"
 #include "firmware/backup/namespaces/choose_backup.h"
 #include "firmware/claims/volumes/claim_pause.h"
@@ -13,7 +12,7 @@
 #include "firmware/kube/volumes/class_change.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/operations/apps/snapshot_reader.h"
-#include "firmware/operations/provisioning/steps.h"
+#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/volumes/class_change/commands.h"
 #include "firmware/storage/api/objects.h"
 #include "platform/async/sync.h"
@@ -53,8 +52,8 @@ class Replication {
   void note_pending_change() const;
   /// Waits for the volume and the pods.
   Command finish();
-  Task<Result<json::Value>> observe_result(bool expects_pods);
-  Command report(std::string text, json::Value claim, json::Value boards);
+  Task<Result<TextList>> observe_result(bool expects_pods);
+  Command report(std::string text, json::Value claim, TextList boards);
 
   /// Without a `name`, it lists. Turns to another board if one fails, for at most the context's
   /// timeout.
@@ -65,7 +64,6 @@ class Replication {
   std::string_view failure() const {
     return kube::annotation(facts_.claim, class_change::failure_annotation);
   }
-  std::vector<std::string> pod_names() const;
 
   Context* context_;
   protocol::ReplicateVolume request_;
@@ -124,12 +122,6 @@ Task<Result<json::Value>> Replication::read_volume() {
   co_return co_await get(resources::volumes, std::string(name));
 }
 
-std::vector<std::string> Replication::pod_names() const {
-  std::vector<std::string> names;
-  for (const json::Value& pod : facts_.pods) names.emplace_back(kube::name_of(pod));
-  return names;
-}
-
 Command Replication::run() {
   const std::vector<std::string_view> parts = split(request_.claim, '/');
   if (parts.size() != 2 || parts[0].empty() || parts[1].empty())
@@ -140,8 +132,7 @@ Command Replication::run() {
   if (request_.cancel) co_return co_await cancel();
   if (request_.size) size_bytes_ = CO_TRY(parse_volume_size(*request_.size));
   context_->begin_step("Checking " + request_.claim);
-  cluster_ = CO_TRY(co_await (request_.dry_run ? find_cluster(context_) : lock_cluster(context_)));
-  if (request_.dry_run) context_->confirmed_id.clear();
+  cluster_ = CO_TRY(co_await find_or_lock_cluster(context_, request_.dry_run));
   CO_TRY(cluster_.api(*context_));
   CO_TRY(co_await read_claim());
   if (const std::string pending(class_change::pending_volume(facts_.claim)); !pending.empty()) {
@@ -158,8 +149,7 @@ Command Replication::run() {
         "{} is already replicated, with another size; to grow it, raise its storage request",
         request_.claim);
   if (request_.dry_run)
-    co_return co_await report(request_.claim + " is already replicated.", facts_.claim,
-                              json::Array());
+    co_return co_await report(request_.claim + " is already replicated.", facts_.claim, {});
   co_return co_await finish();
 }
 
@@ -185,8 +175,7 @@ Task<Result<>> Replication::check_boards() {
   if (role_of(*context_, cluster_, facts_.board) == BoardRole::worker)
     co_return refuse(
         "its folder is on the worker {}, which cannot hold replicated volumes; back it up by "
-        "restic, and "
-        "restore it into a new claim of the class replicated",
+        "restic, and restore it into a new claim of the class replicated",
         facts_.board);
   CO_TRY(check_holds_are_known(cluster_));
   const json::Value nodes = CO_TRY(co_await get(resources::nodes));
@@ -268,9 +257,8 @@ Command Replication::change() {
   std::array<std::byte, 16> random{};
   context_->world.entropy.fill(random);
   const std::string volume = "pvc-" + apiserver::make_uuid(random);
-  Output preview =
-      CO_TRY(co_await report("", storage::rebound_claim(facts_.claim, volume, plan->size_bytes),
-                             json::Array{json::String(facts_.board)}));
+  Output preview = CO_TRY(co_await report(
+      "", storage::rebound_claim(facts_.claim, volume, plan->size_bytes), {facts_.board}));
   if (const std::string_view advice = trim(preview.text); !advice.empty())
     plan->plan.notes.emplace_back(advice);
   if (request_.dry_run) {
@@ -342,7 +330,7 @@ Task<Result<>> Replication::follow(std::string volume) {
 }
 
 /// Returns the boards with the copies, or fails with what is still missing.
-Task<Result<json::Value>> Replication::observe_result(bool expects_pods) {
+Task<Result<TextList>> Replication::observe_result(bool expects_pods) {
   CO_TRY(co_await read_claim());
   if (kube::is_deleting(facts_.claim)) co_return refuse("it is being deleted");
   const json::Value persistent = CO_TRY(co_await read_volume());
@@ -360,9 +348,9 @@ Task<Result<json::Value>> Replication::observe_result(bool expects_pods) {
   if (volume.state != "Healthy") co_return refuse("its volume is {}", volume.state);
   const apps::Snapshot snapshot = CO_TRY(co_await read_app_snapshot(context_, &cluster_));
   CO_TRY(check_no_pod_is_missing(apps::read_workloads(snapshot), facts_.claim));
-  json::Array holders;
+  TextList holders;
   for (const Volume::Copy& copy : volume.copies) holders.emplace_back(copy.board);
-  co_return json::Value(std::move(holders));
+  co_return holders;
 }
 
 Command Replication::finish() {
@@ -374,9 +362,8 @@ Command Replication::finish() {
   if (!holders)
     co_return refuse("{} has the class replicated now, but {}", request_.claim,
                      holders.error().message);
-  std::vector<std::string> names;
-  json::read_fields(*holders, names);
-  std::string text = std::format("{} is replicated on {}.", request_.claim, join(names, " and "));
+  std::string text =
+      std::format("{} is replicated on {}.", request_.claim, join(*holders, " and "));
   if (facts_.pods.empty()) text += " No pod uses it now.";
   std::vector<Remedy> remedies;
   const json::Value kept = CO_TRY(co_await list_class_changes(context_, cluster_));
@@ -393,19 +380,21 @@ Command Replication::finish() {
   co_return output;
 }
 
-Command Replication::report(std::string text, json::Value claim, json::Value boards) {
+Command Replication::report(std::string text, json::Value claim, TextList boards) {
   const json::Value sets = CO_TRY(co_await get(resources::stateful_sets));
   const json::Value classes = CO_TRY(co_await get(resources::storage_classes));
   const ManifestAdvice advice = manifest_advice(claim, sets, classes);
   for (const std::string& sentence : advice.sentences) text += "\n" + printable(sentence);
   TextList all = advice.sentences;
   for (const Remedy& each : advice.remedies) all.push_back(each.text());
+  json::Array pods;
+  for (const json::Value& pod : facts_.pods) pods.emplace_back(kube::name_of(pod));
   co_return Output{
       text + "\n",
       json::Object{{"claim", request_.claim},
                    {"size", text_at(claim, "spec", "resources", "requests", "storage")},
-                   {"boards", std::move(boards)},
-                   {"pods", json::write_fields(pod_names())},
+                   {"boards", json::write_fields(boards)},
+                   {"pods", std::move(pods)},
                    {"dryRun", request_.dry_run},
                    {"advice", json::write_fields(all)}},
       0, advice.remedies};
