@@ -33,7 +33,7 @@ Command execute(Context* context, Command operation) {
   const bool is_declined = !output && details_of(output.error()).override_flag == "yes";
   if (!output && !is_declined && (co_await async::current_scope()).cancelled())
     output = fail(ErrorCode::cancelled, "interrupted; run it again to finish it");
-  if (!output) co_await uncancelled(stop_pending_work(context));
+  if (!output || output->exit_code != 0) co_await uncancelled(stop_pending_work(context));
   context->pending_work.clear();
   co_await release_lock(context);
   co_await context->close();

@@ -3,8 +3,8 @@ tripod_library(claims COLD
     objects/addresses.cpp
     objects/clean.cpp
     objects/create.cpp
+    objects/discovery.cpp
     objects/manifest.cpp
-    objects/object_api.cpp
     objects/plan.cpp
     objects/rename.cpp
     volumes/claim_pause.cpp

@@ -26,6 +26,7 @@ tripod_library(operations COLD
     cluster/tokens.cpp
     cluster/workers.cpp
     deploy/deploy.cpp
+    deploy/deploy_plan.cpp
     provisioning/init.cpp
     provisioning/pki.cpp
     provisioning/problems.cpp

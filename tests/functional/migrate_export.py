@@ -121,7 +121,8 @@ def test_checks_and_refusals_change_nothing(t: Harness) -> None:
     report = lab.tripod("export", "--check", folder, "-o=json").json()
     assert [each["claim"] for each in report["copied"]] == ["default/a", "default/b", "vault/c"] and report["room"]["freeBytes"] > 0, report
     question = lab.refused("nothing was changed", "export", folder).err
-    assert "default/a,default/b: stops web-" in question and "default/unbound" not in question, question
+    assert "during the copy of default/a,default/b" in question.partition("the pod default/web-")[2], question
+    assert "default/unbound" not in question, question
     assert "2 workloads and 4 claims of yours, in the namespaces default, vault." in question, question
     assert "tripod:worker" not in str(report) and "CoreDNS" not in str(report["findings"]), report
     lab.refused("no such claim", "export", folder, "--yes", "--live=a")

@@ -35,7 +35,8 @@ class FaultyApi(http.server.BaseHTTPRequestHandler):
             "apis": {"groups": [{"versions": [{"groupVersion": "dead.example/v1"}]}]},
             "apiservices": {"items": [{"metadata": {"name": "v1.dead.example"}, "spec": {"group": "dead.example", "version": "v1", "service": {}}}]},
             "v1": {"groupVersion": "v1",
-                   "resources": [{"name": each, "namespaced": True, "verbs": ["list", "delete"]} for each in ("configmaps", "secrets")]},
+                   "resources": [{"name": kind.lower() + "s", "kind": kind, "namespaced": True, "verbs": ["list", "delete"]}
+                                 for kind in ("ConfigMap", "Secret")]},
             "configmaps": {"apiVersion": "v1", "kind": "ConfigMapList", "metadata": {"continue": "" if is_continued else "next"},
                            "items": [{"metadata": {"namespace": "default", "name": "second" if is_continued else "first"}}]},
         }.get(name, {"items": []})
@@ -106,7 +107,7 @@ def test_no_object_is_silently_missing(t: Harness) -> None:
         assert "all secrets" in done.out and all("NO workloads and NO claims" in each for each in (done.err, done.out)), done
         names = [json.loads(line)["object"]["metadata"]["name"] for line in (folder / "source.jsonl").read_text().splitlines()]
         assert names == ["first", "second"] and server.has_expired, names
-        export(t, 1, "was begun without --namespace", source, folder, "-n=default")
+        export(t, 1, "was begun for all namespaces", source, folder, "-n=default")
         server.uid = "two"
         export(t, 1, "another cluster", source, folder, "--yes")
     export(t, 1, "replace 127.0.0.1", source, "--check")

@@ -21,8 +21,8 @@ Task<void> close_api_transports(std::shared_ptr<ApiTransports> transports) {
 
 http::Transport& Session::transport(Retry retry) const {
   const std::string key =
-      std::format("{} {} {} {} {} {}", node::url_of(server), std::to_underlying(retry),
-                  caller.server_name, caller.token, credentials_id, authority_pem);
+      std::format("{} {} {} {} {} {} {}", node::url_of(server), std::to_underlying(retry),
+                  timeout.count(), caller.server_name, caller.token, credentials_id, authority_pem);
   return transports->by_key.try_emplace(key, *this, retry).first->second;
 }
 

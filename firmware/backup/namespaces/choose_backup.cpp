@@ -26,7 +26,7 @@ Task<Result<NamespaceBackup>> read_namespace_backup(BackupSearch search,
   SavedNamespace saved = CO_TRY(co_await read_saved_namespace(context, &backup, search.name_space));
   if (const auto unreadable = saved.unreadable.find("Namespace/" + search.name_space);
       unreadable != saved.unreadable.end())
-    co_return refuse("{}: {} cannot be read: {}", source.label, unreadable->first,
+    co_return refuse("in this backup, {} cannot be read: {}", unreadable->first,
                      unreadable->second);
   co_return NamespaceBackup{std::move(source), std::move(reader), to_rfc3339(backup.time),
                             std::move(saved)};
@@ -47,13 +47,11 @@ Task<Result<NamespaceBackup>> read_named_backup(BackupSearch search,
                                                 std::optional<std::string> name) {
   NamespaceBackup backup = CO_TRY(co_await read_namespace_backup(search, std::move(name)));
   if (backup.saved.name_space.is_null())
-    co_return refuse(
-        {"namespace", std::format("This backup has no namespace {}.", search.name_space)},
-        "{} has no namespace {}", backup.source.label, search.name_space);
+    co_return refuse({.field = "namespace"}, "this backup has no namespace {}", search.name_space);
   if (const std::string_view flaw = flaw_of_namespace(backup.saved, backup.source.backups);
       !flaw.empty())
     search.context->warn(
-        std::format("in {}, the namespace {} {}", backup.source.label, search.name_space, flaw));
+        std::format("in this backup, the namespace {} {}", search.name_space, flaw));
   co_return backup;
 }
 
@@ -68,9 +66,10 @@ Task<Result<NamespaceBackup>> read_newest_intact(BackupSearch search,
       continue;
     }
     auto backup = co_await read_namespace_backup(search, each.name);
-    if (!backup && search.context->console.is_page()) co_return backup;
+    if (!backup && !details_of(backup.error()).field.empty()) co_return backup;
     if (!backup)
-      co_return refuse("{}; --backup takes another than {}", backup.error().message, each.name);
+      co_return refuse({.field = "backup"}, "{}; choose another backup than {}",
+                       backup.error().message, each.name);
     const std::string_view flaw = flaw_of_namespace(backup->saved, backups);
     if (flaw.empty()) {
       search.context->progress(std::format("{} is the newest backup that has the namespace {}",
@@ -81,28 +80,22 @@ Task<Result<NamespaceBackup>> read_newest_intact(BackupSearch search,
     if (const auto earlier = kube::annotation(backup->saved.name_space, restoring_annotation);
         !earlier.empty() && !kube::is_deleting(backup->saved.name_space))
       co_return refuse(
-          {"backup", std::format("The backup of {} was made while this namespace was being "
-                                 "restored. Choose the backup to take.",
-                                 each.time)},
-          "in {}, a restore of {} from {} is not finished; choose one of the two by --backup",
+          {.field = "backup"},
+          "in {}, a restore of {} from {} is not finished; choose one of these two backups",
           each.name, search.name_space, earlier);
     search.context->progress(
         std::format("passing over {}, in which the namespace {}", each.name, flaw));
     if (flawed.empty() && !backup->saved.name_space.is_null()) flawed = each.name;
   }
   if (!flawed.empty())
-    co_return refuse(
-        {"backup",
-         "In all backups, this namespace is empty or incomplete. To take what there is, choose a "
-         "backup."},
-        "no backup has the namespace {} intact; to take what there is, add --backup {}",
-        search.name_space, flawed);
-  co_return refuse({"namespace", std::format("No backup of this cluster has a namespace {}.",
-                                             search.name_space)},
-                   "no backup of this cluster has a namespace {}{}", search.name_space,
+    co_return refuse({.field = "backup"},
+                     "no backup has the namespace {} intact; to take what there is, choose {}",
+                     search.name_space, flawed);
+  co_return refuse({.field = "namespace"}, "no backup of this cluster has a namespace {}{}",
+                   search.name_space,
                    foreign.empty() ? ""
-                                   : "; --backup takes one of another cluster, or from before a "
-                                     "whole restore, for example " +
+                                   : "; you can choose a backup of another cluster, or from before "
+                                     "a whole restore, for example " +
                                          foreign);
 }
 

@@ -64,9 +64,7 @@ std::string reason_for_no_data(const PlannedClaim& claim, const ClaimFacts& fact
   if (claim.saved_volume.is_null()) return "it had no volume";
   if (claim.saved.kind == Claim::Kind::other)
     return "it is neither local-path nor replicated, so no backup has its data";
-  if (facts.skips_data)
-    return facts.is_for_page ? "you have chosen to restore no data"
-                             : "--no-volumes leaves out its data";
+  if (facts.skips_data) return "you have chosen to restore no data";
   if (facts.backup->source.repository)
     return claim.saved.is_excluded
                ? std::format("its annotation {} keeps it out of backups", backup_annotation)
@@ -96,13 +94,8 @@ void describe_surviving_data(PlannedClaim& claim, const ClaimFacts& facts,
   }
   if (!reason_for_no_data(claim, facts).empty()) return;
   mention_earlier_claim(claim, facts);
-  claim.detail +=
-      facts.is_for_page
-          ? "; for the backup's data, restore this claim by itself"
-          : std::format(
-                "; for the backup's data, stop its pods, then: tripod volume restore {} {}{}",
-                claim.target.claim, facts.backup->source.arguments,
-                facts.is_renamed ? " --from " + claim.saved.claim : "");
+  claim.detail += "; for the backup's data, restore this claim by itself";
+  claim.has_unused_data = true;
 }
 
 Result<> find_saved_data(PlannedClaim& claim, const ClaimFacts& facts) {
@@ -117,8 +110,7 @@ Result<> find_saved_data(PlannedClaim& claim, const ClaimFacts& facts) {
   if (caveat.empty()) return {};
   const std::string& name = repository->backup.name;
   if (!facts.is_backup_named && repository->backup.best_backup_of(claim.saved) != name)
-    return facts.is_for_page ? refuse("{}; choose the backup to take", caveat)
-                             : refuse("{}; --backup {} takes this one anyway", caveat, name);
+    return refuse("{}; to take {} anyway, choose it by its name", caveat, name);
   claim.detail = "; warning: " + caveat;
   return {};
 }
@@ -174,9 +166,8 @@ Result<> plan_replicated_volume(PlannedClaim& claim, const ClaimFacts& facts) {
     for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
       if (!kube::is_pod_finished(pod) &&
           text_at(volume, "persistentVolumeClaim", "claimName") == kube::name_of(object))
-        return refuse("the pod {} would mount it before it has its data; stop that first{}",
-                      kube::name_of(pod),
-                      facts.is_for_page ? "" : ", for example by `kubectl scale --replicas=0`");
+        return refuse("the pod {} would mount it before it has its data; stop that first",
+                      kube::name_of(pod));
     }
   }
   const kube::Quantity capacity =
@@ -244,13 +235,9 @@ Result<PlannedClaim> plan_claim(objects::PlannedObject& object, const json::Valu
   }
   const bool was_unfinished = !kube::annotation(object.saved, restoring_annotation).empty();
   if (was_unfinished && !facts.is_backup_named)
-    return refuse("it was being restored when this backup was made; choose {}",
-                  facts.is_for_page ? "the backup to take" : "one by --backup");
+    return refuse("it was being restored when this backup was made; choose the backup to take");
   if (const Result<> found = find_saved_data(claim, facts); !found)
-    return refuse("{}; {}", found.error().message,
-                  facts.is_for_page
-                      ? "another backup may have it"
-                      : "--backup takes another backup, and --no-volumes only the objects");
+    return refuse("{}; choose another backup, or restore only the objects", found.error().message);
   if (was_unfinished) claim.detail += "; warning: it was being restored when this backup was made";
   mention_earlier_claim(claim, facts);
   warn_of_old_volume(claim, facts);
@@ -263,9 +250,15 @@ Result<PlannedClaim> plan_claim(objects::PlannedObject& object, const json::Valu
   }
   TRY(check_no_other_volume(claim, facts));
   TRY(plan_replicated_volume(claim, facts));
-  if (claim.has_volume)
-    claim.detail += "; this replaces all that its volume has got since the interrupted restore";
   return claim;
+}
+
+std::optional<Loss> loss_of(const PlannedClaim& claim) {
+  if (!claim.restores(Claim::Kind::replicated) || !claim.has_volume) return std::nullopt;
+  return Loss{.kind = LossKind::claim_data,
+              .subject = claim.target.claim,
+              .text = std::format("all that the volume of {} has got since the interrupted restore",
+                                  claim.target.claim)};
 }
 
 json::Value volume_for_claim(const PlannedClaim& claim, const json::Value& stored_claim) {

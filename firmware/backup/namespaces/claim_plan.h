@@ -24,6 +24,7 @@ struct PlannedClaim {
   std::int64_t size_bytes = 0;    // of a replicated volume
   std::string detail = {};        // follows what is said of `data`
   bool has_volume = false;        // an interrupted run has made it
+  bool has_unused_data = false;   // in the backup, because it keeps its own
   bool is_done = false;
 
   bool restores(Claim::Kind kind) const {
@@ -37,8 +38,7 @@ struct ClaimFacts {
   bool is_renamed = false;
   bool skips_data = false;
   bool is_backup_named = false;  // by the user, who then gets its data even if they are doubtful
-  bool is_for_page = false;      // the texts name no flags and no commands
-                                 // The running cluster:
+  // The running cluster:
   Inventory inventory = {};
   std::vector<json::Value> volumes = {};
   std::vector<json::Value> classes = {};
@@ -50,6 +50,8 @@ struct ClaimFacts {
 /// `unused_name`, and has no board yet. Fails if the claim cannot come back as it should.
 Result<PlannedClaim> plan_claim(objects::PlannedObject& object, const json::Value* existing,
                                 const ClaimFacts& facts, const std::string& unused_name);
+/// The data that its restore overwrites.
+std::optional<Loss> loss_of(const PlannedClaim& claim);
 /// The PersistentVolume of a claim that is rebound, or whose folder is restored.
 json::Value volume_for_claim(const PlannedClaim& claim, const json::Value& stored_claim);
 

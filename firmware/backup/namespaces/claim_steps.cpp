@@ -5,39 +5,34 @@
 #include "firmware/backup/restore/restore_files.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/objects/clean.h"
-#include "platform/async/sync.h"
+#include "firmware/claims/objects/create.h"
 
 namespace tripod::operations {
 namespace {
 
 constexpr Duration binding_poll_interval = Milliseconds(250);
 
-std::string persistent_volume_path(std::string_view name) {
-  return objects::object_path({"v1", "persistentvolumes", false}, {}, name);
-}
-
 /// Plays the scheduler's part with `boards`, if there are any: it selects the next one whenever the
 /// provisioner has rejected the last. Returns the bound claim.
 Task<Result<json::Value>> await_binding(NamespaceRestore* restore, const PlannedClaim* claim,
                                         std::vector<Board> boards) {
-  os::Clock& clock = restore->context->world.clock;
-  const MonotonicTime deadline = clock.now() + restore->context->timeout;
-  const std::string path = objects::object_path(*claim->object);
+  Wait wait(*restore->context, restore->context->timeout, binding_poll_interval);
+  kube::Client client = restore->client();
+  const std::string name(kube::name_of(claim->object->saved));
   for (std::size_t selections = 0;;) {
-    json::Value stored = CO_TRY(co_await restore->api->send("GET " + path));
+    json::Value stored = CO_TRY(co_await client.get(resources::claims, restore->to, name));
     if (text_at(stored, "status", "phase") == "Bound") co_return stored;
-    if (clock.now() > deadline)
-      co_return refuse("it is not bound yet{}",
-                       restore->context->words(std::format("; see `kubectl -n {} describe pvc {}`",
-                                                           restore->to, kube::name_of(stored)),
-                                               " to a volume"));
     if (!boards.empty() && kube::annotation(stored, objects::selected_node_annotation).empty()) {
       const std::string board = boards[selections++ % boards.size()].name;
-      CO_TRY(co_await restore->api->update(path, [&](json::Value& object) {
+      CO_TRY(co_await objects::modify_planned(client, claim->object, [&](json::Value& object) {
         kube::set_annotation(object, objects::selected_node_annotation, board);
       }));
     }
-    CO_TRY(co_await async::sleep_for(clock, binding_poll_interval));
+    CO_TRY(co_await wait.or_fail(
+        refuse({.remedies = {remedy::external(
+                    std::format("kubectl -n {} describe pvc {}", restore->to, name),
+                    "see the events of the claim")}},
+               "it is not bound to a volume yet")));
   }
 }
 
@@ -45,19 +40,21 @@ Task<Result<json::Value>> await_binding(NamespaceRestore* restore, const Planned
 Task<Result<>> bind_volume(NamespaceRestore* restore, const PlannedClaim* claim,
                            json::Value stored) {
   const json::Value volume = volume_for_claim(*claim, stored);
-  const std::string path = persistent_volume_path(kube::name_of(volume));
+  kube::Client client = restore->client();
   // The data of a retained volume may have gone with it since the plan was made.
   if (claim->data == ClaimData::restored || claim->saved.kind == Claim::Kind::other) {
-    const auto created = co_await restore->api->send("POST " + persistent_volume_path(""), volume);
-    if (!created && created.error() != ErrorCode::conflict)
-      co_return std::unexpected(created.error());
+    const auto created = co_await client.create(resources::volumes, "", volume);
+    if (!created && !created.error().already_exists()) co_return std::unexpected(created.error());
   }
-  const json::Value bound = CO_TRY(co_await restore->api->update(path, [&](json::Value& existing) {
+  const auto reserve = [&](json::Value& existing) {
     const json::Value* holder = json::find(existing, "spec", "claimRef");
     if (holder == nullptr || (text_at(*holder, "namespace") == restore->to &&
                               text_at(*holder, "name") == kube::name_of(stored)))
       json::set(existing, {"spec", "claimRef"}, *json::find(volume, "spec", "claimRef"));
-  }));
+    return Result<>();
+  };
+  const json::Value bound = CO_TRY(co_await modify_object(
+      client, resources::volumes, "", std::string(kube::name_of(volume)), reserve));
   if (text_at(bound, "spec", "claimRef", "uid") != kube::uid_of(stored))
     co_return refuse("another claim has taken the volume {}", kube::name_of(volume));
   CO_TRY(co_await await_binding(restore, claim, {}));
@@ -109,8 +106,8 @@ Task<Result<>> provide_claim(NamespaceRestore* restore, PlannedClaim* claim, jso
   if (claim->restores(Claim::Kind::local)) CO_TRY(co_await provide_folder(restore, claim, stored));
   if (claim->restores(Claim::Kind::replicated)) CO_TRY(co_await provide_replicated(restore, claim));
   if (claim->data == ClaimData::restored) {
-    CO_TRY(co_await restore->api->update(
-        objects::object_path(*claim->object), [&](json::Value& object) {
+    CO_TRY(co_await objects::modify_planned(
+        restore->client(), claim->object, [&](json::Value& object) {
           json::erase(object, {"metadata", "annotations", restoring_annotation});
           kube::set_annotation(object, restored_annotation, restore->backup.time);
         }));

@@ -38,14 +38,10 @@ Result<> check_skipped(NamespaceRestore& restore, const TextList& skipped) {
     if (objects::matches_label(pattern, "Namespace/" + restore.to) ||
         std::ranges::none_of(
             labels, [&](const std::string& each) { return objects::matches_label(pattern, each); }))
-      return refuse(
-          {"skip",
-           std::format(
-               "The saved namespace has no {}. Enter a kind or an object, for example Job/migrate.",
-               pattern)},
-          "--skip {}: the saved namespace has no such object; expected KIND or KIND/NAME, for "
-          "example Job/migrate",
-          pattern);
+      return refuse({.field = "skip"},
+                    "{}: the saved namespace has no such object; expected a kind or an object, for "
+                    "example Job/migrate",
+                    pattern);
   }
   return {};
 }
@@ -65,7 +61,8 @@ Task<Result<objects::Destination>> plan_namespace_objects(NamespaceRestore* rest
       renamed[objects::label_of(object)] = done;
     }
   }
-  objects::Destination destination = CO_TRY(co_await restore->api->read_destination(&saved));
+  objects::Destination destination =
+      CO_TRY(co_await objects::read_destination(restore->client(), &saved));
   destination.addresses.pool =
       CO_TRY(controllers::AddressPool::parse(config->controller_manager.load_balancer_pool));
   restore->objects = objects::plan_objects(saved, destination, skipped);
@@ -95,23 +92,21 @@ Task<Result<>> plan_namespace_claims(NamespaceRestore* restore,
       .is_renamed = restore->from != restore->to,
       .skips_data = restore->request->no_volumes,
       .is_backup_named = restore->request->backup || restore->backup.source.backups.empty(),
-      .is_for_page = restore->context->console.is_page(),
+
       .local_volume_dir = config->controller_manager.local_volume_dir};
   if (!restore->backup.source.repository && !facts.skips_data) {
     restore->context->progress("checking " + restore->backup.source.label);
     auto images = restore->backup.reader->check_volumes();
     if (!images)
-      co_return refuse({.reason = "The data of the claims in this backup are damaged. The objects "
-                                  "can be restored without them.",
-                        .override_flag = "no-volumes"},
-                       "{}; --no-volumes restores the rest", images.error().message);
+      co_return refuse({.override_flag = "no-volumes"},
+                       "{}; the objects can be restored without the data of their claims",
+                       images.error().message);
     facts.images = std::move(*images);
   }
   facts.inventory = CO_TRY(co_await take_inventory(restore->context, restore->cluster));
-  facts.volumes = CO_TRY(co_await restore->api->list("/api/v1/persistentvolumes"));
-  facts.classes = CO_TRY(co_await restore->api->list("/apis/storage.k8s.io/v1/storageclasses"));
-  facts.pods =
-      CO_TRY(co_await restore->api->list(objects::object_path({"v1", "pods"}, restore->to)));
+  facts.volumes = CO_TRY(co_await objects::list_all(restore->client(), resources::volumes));
+  facts.classes = CO_TRY(co_await objects::list_all(restore->client(), resources::storage_classes));
+  facts.pods = CO_TRY(co_await objects::list_all(restore->client(), resources::pods, restore->to));
   for (PlannedObject& object : restore->objects) {
     if (object.stage != objects::Stage::claims) continue;
     if (const json::Value* existing = destination->find(object.saved);
@@ -200,7 +195,7 @@ Result<> reserve_copies(const NamespaceRestore& restore, const PlannedClaim& cla
 Task<Result<>> place_claims(NamespaceRestore* restore) {
   std::vector<Board> holders =
       CO_TRY(co_await list_volumes(restore->context, restore->cluster)).supported;
-  const auto nodes = CO_TRY(co_await restore->api->list("/api/v1/nodes"));
+  const auto nodes = CO_TRY(co_await list_objects(restore->client(), resources::nodes));
   const bool has_replicated = std::ranges::any_of(restore->claims, [](const PlannedClaim& claim) {
     return claim.saved.kind == Claim::Kind::replicated;
   });
@@ -223,12 +218,11 @@ Task<Result<>> place_claims(NamespaceRestore* restore) {
 }
 
 Task<Result<>> warn_of_referrers(NamespaceRestore* restore) {
+  objects::ServedKinds kinds(restore->client());
   for (const json::Value& object : restore->backup.saved.referrers) {
-    const auto kind = CO_TRY(co_await restore->api->find_kind(object));
+    const auto kind = CO_TRY(co_await kinds.find(object));
     json::Value existing;
-    if (kind)
-      existing = CO_TRY(co_await restore->api->find(
-          objects::object_path(*kind, kube::namespace_of(object), kube::name_of(object))));
+    if (kind) existing = CO_TRY(co_await objects::find_stored(restore->client(), *kind, &object));
     if (existing.is_null()) {
       restore->warnings.push_back(std::format(
           "{} referred to {} and is gone; it is outside the namespace, and is not restored",
@@ -253,14 +247,14 @@ Task<Result<>> plan_namespace(NamespaceRestore* restore) {
       CO_TRY(co_await plan_namespace_objects(restore, &config));
   CO_TRY(co_await plan_namespace_claims(restore, &destination, &config));
   CO_TRY(co_await place_claims(restore));
-  CO_TRY(co_await objects::try_objects(restore->api, &destination, &restore->objects));
+  CO_TRY(co_await objects::try_objects(restore->session.client(), &destination, &restore->objects));
   for (const PlannedObject& object : restore->objects) {
     if (object.action == objects::Action::refuse)
       restore->obstacles.push_back(
           std::format("{}: {}", objects::label_of(object.saved), join(object.notes, "; ")));
   }
-  const auto quotas = CO_TRY(
-      co_await restore->api->list(objects::object_path({"v1", "resourcequotas"}, restore->to)));
+  const auto quotas =
+      CO_TRY(co_await list_objects(restore->client(), resources::resource_quotas, restore->to));
   for (const json::Value& quota : quotas)
     std::ranges::move(
         objects::exceeded_limits(quota, restore->objects, restore->context->world.clock.wall_now()),

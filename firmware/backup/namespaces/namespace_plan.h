@@ -2,14 +2,14 @@
 // The plan for the restore of one namespace. Making it changes nothing.
 
 #include "firmware/backup/namespaces/claim_plan.h"
-#include "firmware/claims/objects/object_api.h"
+#include "firmware/claims/objects/discovery.h"
 
 namespace tripod::operations {
 
 struct NamespaceRestore {
   Context* context;
   Cluster* cluster;
-  objects::ObjectApi* api;
+  Session session;
   const protocol::Restore* request;
   std::string from;  // the namespace in the backup
   std::string to;
@@ -19,6 +19,8 @@ struct NamespaceRestore {
   std::vector<PlannedClaim> claims = {};             // they point into `objects`
   std::vector<std::string> warnings = {};
   std::vector<std::string> obstacles = {};  // with any, nothing may be changed
+
+  kube::Client client() const { return session.client(Retry::until_timeout); }
 };
 
 /// Fills in the last four fields.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/protocol/requests/apps.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
 #include "platform/json/fields.h"
@@ -24,16 +25,17 @@ std::string list_by_kind(const NamespaceRestore& restore, objects::Action action
   return text;
 }
 
-std::string list_notes(const NamespaceRestore& restore) {
-  std::string text;
+TextList list_notes(const NamespaceRestore& restore) {
+  TextList lines;
   for (const PlannedObject& object : restore.objects) {
     if (object.action == objects::Action::derive || object.notes.empty()) continue;
-    text += std::format("{}{}: {}\n", objects::label_of(object.saved),
-                        object.action == objects::Action::omit ? " is left out" : "",
-                        join(object.notes, "; "));
+    lines.push_back(printable(std::format(
+        "{}{}: {}", objects::label_of(object.saved),
+        object.action == objects::Action::omit ? " is left out" : "", join(object.notes, "; "))));
   }
-  for (const std::string& warning : restore.warnings) text += std::format("warning: {}\n", warning);
-  return text;
+  for (const std::string& warning : restore.warnings)
+    lines.push_back("warning: " + printable(warning));
+  return lines;
 }
 
 std::string describe_claim_data(const PlannedClaim& claim) {
@@ -66,49 +68,60 @@ std::string_view outcome_of_object(const PlannedObject& object) {
 }
 
 std::string summarize_restore(const NamespaceRestore& restore, const Result<>& done) {
-  const std::string& label = restore.backup.source.label;
   if (!done)
     return std::format(
-        "error: {}\nThe namespace {} is only partly there. To go on, run the command again; --skip "
-        "KIND/NAME leaves an object out.\n",
+        "error: {}\nThe namespace {} is only partly there. To go on, restore it again. You can "
+        "leave objects out.\n",
         done.error().message, restore.to);
   const auto restored = std::ranges::count_if(restore.objects, &PlannedObject::is_finished);
   if (restored == 0)
-    return std::format("The namespace {} lacks nothing that {} can give it.{}\n", restore.to, label,
-                       restore.backup.source.backups.size() > 1
-                           ? " --backup takes another of `tripod backup list`."
-                           : "");
-  return std::format(
-      "{} {} restored in the namespace {} from {}.\nTo watch its pods start: kubectl -n {} get "
-      "pods\n",
-      restored, restored == 1 ? "object is" : "objects are", restore.to, label, restore.to);
+    return std::format(
+        "The namespace {} lacks nothing that the backup of {} can give it.{}\n", restore.to,
+        restore.backup.time,
+        restore.backup.source.backups.size() > 1 ? " You can choose another backup." : "");
+  return std::format("{} {} restored in the namespace {} from the backup of {}.\n", restored,
+                     restored == 1 ? "object is" : "objects are", restore.to, restore.backup.time);
 }
 
-std::string summarize_for_page(const NamespaceRestore& restore, const Result<>& done) {
-  if (!done)
-    return std::format("The namespace {} is only partly there. To go on, restore it again.\n{}",
-                       restore.to, done.error().message);
-  const auto restored = std::ranges::count_if(restore.objects, &PlannedObject::is_finished);
-  if (restored == 0)
-    return std::format("The namespace {} lacks nothing that this backup has.", restore.to);
-  return std::format("The namespace {} is restored, with {} {}.", restore.to, restored,
-                     restored == 1 ? "object" : "objects");
+/// Gives the backup's data to a claim that has kept its own.
+Remedy restore_by_itself(const NamespaceRestore& restore, const PlannedClaim& claim) {
+  protocol::RestoreVolume request{.claim = claim.target.claim};
+  if (!restore.request->source.empty()) request.source = restore.request->source;
+  if (restore.from != restore.to) request.from = claim.saved.claim;
+  if (!restore.backup.source.backups.empty()) request.backup = restore.backup.source.label;
+  return remedy::ready_to_run(request, "restore " + claim.target.claim)
+      .after("to replace its data by the backup's, stop its pods first");
+}
+
+std::vector<Remedy> next_steps(const NamespaceRestore& restore, const Result<>& done) {
+  if (!done) return details_of(done.error()).remedies;
+  std::vector<Remedy> remedies;
+  if (std::ranges::any_of(restore.objects, &PlannedObject::is_finished))
+    remedies.push_back(remedy::ready_to_run(protocol::ShowApps{}, "show the applications")
+                           .after("to watch its pods start"));
+  for (const PlannedClaim& claim : restore.claims) {
+    if (claim.has_unused_data) remedies.push_back(restore_by_itself(restore, claim));
+  }
+  return remedies;
 }
 
 }  // namespace
 
-std::string describe_namespace_plan(const NamespaceRestore& restore) {
+Plan describe_namespace_plan(const NamespaceRestore& restore) {
   std::string text =
       std::format("The namespace {} comes back{} from the backup of {}.\n", restore.from,
-                  restore.from == restore.to ? "" : " as " + restore.to,
-                  describe_backup_time(*restore.context, restore.backup.time));
+                  restore.from == restore.to ? "" : " as " + restore.to, restore.backup.time);
   text += list_by_kind(restore, objects::Action::create, "These objects are created");
   text += list_by_kind(restore, objects::Action::finish,
                        "These are from an interrupted restore, and are completed");
   text += list_by_kind(restore, objects::Action::keep, "These exist, and are left as they are");
-  for (const PlannedClaim& claim : restore.claims)
+  Plan plan{.notes = list_notes(restore)};
+  for (const PlannedClaim& claim : restore.claims) {
     text += claim_line(claim, describe_claim_data(claim));
-  return printable(trim(text + list_notes(restore)));
+    if (const std::optional<Loss> loss = loss_of(claim)) plan.losses.push_back(*loss);
+  }
+  plan.action = printable(trim(text));
+  return plan;
 }
 
 Output report_namespace_restore(const NamespaceRestore& restore, const Result<>& done) {
@@ -136,11 +149,10 @@ Output report_namespace_restore(const NamespaceRestore& restore, const Result<>&
       {"namespace", restore.to},       {"backup", restore.backup.source.label},
       {"time", restore.backup.time},   {"objects", std::move(items)},
       {"volumes", std::move(volumes)}, {"warnings", json::write_fields(restore.warnings)}};
-  text += list_notes(restore);
+  for (const std::string& note : list_notes(restore)) text += note + "\n";
   if (!done) result["error"] = done.error().message;
-  return {printable(restore.context->words(text + summarize_restore(restore, done),
-                                           summarize_for_page(restore, done) + "\n" + text)),
-          std::move(result), done ? 0 : 1};
+  return {printable(text + summarize_restore(restore, done)), std::move(result), done ? 0 : 1,
+          next_steps(restore, done)};
 }
 
 }  // namespace tripod::operations

@@ -5,7 +5,7 @@
 
 namespace tripod::operations {
 
-std::string describe_namespace_plan(const NamespaceRestore& restore);
+Plan describe_namespace_plan(const NamespaceRestore& restore);
 Output report_namespace_restore(const NamespaceRestore& restore, const Result<>& done);
 
 }  // namespace tripod::operations

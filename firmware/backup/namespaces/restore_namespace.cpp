@@ -16,29 +16,26 @@ namespace {
 using objects::PlannedObject;
 
 /// Waits while it is being deleted. Null if it does not exist.
-Task<Result<json::Value>> find_settled_namespace(Context* context, objects::ObjectApi* api,
+Task<Result<json::Value>> find_settled_namespace(Context* context, kube::Client client,
                                                  std::string name) {
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  for (bool first = true;; first = false) {
-    json::Value found = CO_TRY(co_await api->find("/api/v1/namespaces/" + name));
+  for (Wait wait(*context);;) {
+    json::Value found = CO_TRY(co_await find_object(client, resources::namespaces, "", name));
     if (!kube::is_deleting(found)) co_return found;
-    if (context->world.clock.now() > deadline)
-      co_return refuse(
-          {"as", std::format("The namespace {} is still being deleted. Try again later, or restore "
-                             "it under another name.",
-                             name)},
-          "the namespace {0} is still being deleted; `kubectl describe namespace {0}` says what "
-          "holds it, and --as takes another name",
-          name);
-    if (first) context->progress(std::format("waiting until the deletion of {} has ended", name));
-    CO_TRY(co_await context->pause());
+    wait.report(std::format("waiting until the deletion of {} has ended", name));
+    CO_TRY(co_await wait.or_fail(
+        refuse({.field = "as",
+                .remedies = {remedy::external("kubectl describe namespace " + name,
+                                              "see what holds the namespace")}},
+               "the namespace {} is still being deleted; try again later, or restore it under "
+               "another name",
+               name)));
   }
 }
 
 /// An empty `backup` removes the annotation.
 Task<Result<>> mark_namespace(NamespaceRestore* restore, std::string backup) {
-  CO_TRY(co_await restore->api->update(
-      objects::object_path(restore->objects.front()), [&](json::Value& object) {
+  CO_TRY(co_await objects::modify_planned(
+      restore->client(), &restore->objects.front(), [&](json::Value& object) {
         json::erase(object, {"metadata", "annotations", restoring_annotation});
         if (!backup.empty()) kube::set_annotation(object, restoring_annotation, backup);
       }));
@@ -46,7 +43,7 @@ Task<Result<>> mark_namespace(NamespaceRestore* restore, std::string backup) {
 }
 
 Task<Result<>> create_with_data(NamespaceRestore* restore, PlannedObject* object) {
-  json::Value stored = CO_TRY(co_await objects::create_object(restore->api, object));
+  json::Value stored = CO_TRY(co_await objects::create_object(restore->client(), object));
   const auto claim = std::ranges::find(restore->claims, object, &PlannedClaim::object);
   if (claim == restore->claims.end()) co_return Result<>{};
   if (!object->is_wanted())
@@ -75,9 +72,10 @@ Task<Result<>> carry_out_plan(NamespaceRestore* restore) {
     if (!created) co_return wrap(objects::label_of(object.saved), created.error());
   }
   restore->context->begin_step("Completing the objects");
+  objects::ServedKinds kinds(restore->client());
   for (PlannedObject& object : restore->objects) {
     if (!object.is_wanted()) continue;
-    const Result<> finished = co_await objects::finish_object(restore->api, &object);
+    const Result<> finished = co_await objects::finish_object(restore->client(), &kinds, &object);
     // A short Job may be over and cleaned up by now. Another run would start it once more.
     if (!finished && finished.error() == ErrorCode::not_found &&
         objects::kind_name(object.saved) == "Job.batch") {
@@ -90,34 +88,38 @@ Task<Result<>> carry_out_plan(NamespaceRestore* restore) {
   co_return Result<>{};
 }
 
-Command plan_and_restore(Context* context, Cluster* cluster, objects::ObjectApi* api,
-                         const protocol::Restore* request) {
+Command plan_and_restore(Context* context, Cluster* cluster, const protocol::Restore* request) {
   const std::string from = request->name_space.value_or("");
   const std::string to = request->new_name.value_or(from);
-  const json::Value existing = CO_TRY(co_await find_settled_namespace(context, api, to));
+  const Session session = CO_TRY(cluster->api(*context));
+  const json::Value existing =
+      CO_TRY(co_await find_settled_namespace(context, session.client(Retry::until_timeout), to));
   const std::string begun(kube::annotation(existing, restoring_annotation));
   NamespaceBackup backup = CO_TRY(co_await open_namespace_backup(context, cluster, request, begun));
-  if (!backup.source.repository && backup.source.backups.empty())
-    backup.source.arguments = request->source;
-  NamespaceRestore restore{context, cluster, api, request, from, to, std::move(backup)};
+  NamespaceRestore restore{context, cluster, session, request, from, to, std::move(backup)};
   context->begin_step("Checking what can be restored");
   CO_TRY(co_await plan_namespace(&restore));
   if (!restore.obstacles.empty())
-    co_return refuse(
-        {"skip",
-         "Nothing was changed, because these objects cannot be restored. Leave them out to restore "
-         "the rest.\n" +
-             join(restore.obstacles, "\n")},
-        "nothing was changed, because these objects cannot be restored:\n  {}\n--skip KIND or "
-        "--skip KIND/NAME restores the rest.",
-        printable(join(restore.obstacles, "\n  ")));
+    co_return refuse({.field = "skip"},
+                     "nothing was changed, because these objects cannot be restored; leave them "
+                     "out, by KIND or KIND/NAME, to restore the rest:\n  {}",
+                     printable(join(restore.obstacles, "\n  ")));
+  const Plan plan = describe_namespace_plan(restore);
+  if (request->dry_run) co_return dry_run_output(plan);
   Result<> done;
   if (std::ranges::any_of(restore.objects, &PlannedObject::is_wanted)) {
-    CO_TRY(co_await context->confirm_text(describe_namespace_plan(restore)));
+    CO_TRY(co_await context->confirm(plan));
     CO_TRY(co_await renew_lock(context));
+    context->begin_work(
+        "namespace",
+        {std::format("the namespace {} is only partly restored; do not start its pods yourself",
+                     to)});
     done = co_await carry_out_plan(&restore);
   }
   if (done) done = co_await mark_namespace(&restore, "");
+  if (!done && (co_await async::current_scope()).cancelled())
+    co_return std::unexpected(done.error());
+  context->end_work("namespace");
   co_return report_namespace_restore(restore, done);
 }
 
@@ -129,25 +131,26 @@ Command restore_namespace(Context* context, protocol::Restore request) {
        {std::pair("namespace", request.name_space), std::pair("as", request.new_name)}) {
     if (name && !kube::is_dns1123_label(*name))
       co_return refuse(
-          {flag, "Enter a name of lower-case letters, digits and hyphens."},
-          "--{}  \"{}\": expected the name of one namespace, of lower-case letters, digits and '-'",
-          flag, *name);
+          {.field = flag},
+          "\"{}\": expected the name of one namespace, of lower-case letters, digits and hyphens",
+          *name);
   }
   if (request.skip && request.skip->empty())
-    co_return refuse({"skip", "Enter a kind or an object, for example Job/migrate."},
-                     "--skip: expected KIND or KIND/NAME");
-  if (request.backup == "") co_return refuse("--backup: expected a name of `tripod backup list`");
+    co_return refuse({.field = "skip"}, "expected a kind or an object, for example Job/migrate");
+  if (request.backup == "")
+    co_return refuse(
+        {.field = "backup",
+         .remedies = {remedy::ready_to_run(protocol::ListBackups{}, "list the backups")}},
+        "expected the name of a backup");
   protocol::CommonOptions& options = context->options;
   if (options.dir && !options.kubeconfig) options.kubeconfig = *options.dir + "/admin.conf";
-  context->console.expect_steps(4);
+  context->console.expect_steps(request.dry_run ? 2 : 4);
   context->begin_step("Reading the backup");
   // Scheduled backups wait for the lock, too.
-  Cluster cluster = CO_TRY(co_await lock_cluster(context));
-  const Session session = CO_TRY(cluster.api(*context));
-  objects::ObjectApi api(*context, session);
-  auto output = co_await plan_and_restore(context, &cluster, &api, &request);
-  co_await api.close();
-  co_return output;
+  auto finding = request.dry_run ? find_cluster(context) : lock_cluster(context);
+  Cluster cluster = CO_TRY(co_await std::move(finding));
+  if (request.dry_run) context->confirmed_id.clear();
+  co_return co_await plan_and_restore(context, &cluster, &request);
 }
 
 }  // namespace tripod::operations

@@ -89,8 +89,9 @@ Task<Result<sqlite::Database>> unpack_state(Context* context, const Backup* back
     Bytes piece = CO_TRY(reader.next());
     if (piece.empty()) break;
     if (const Result<> written = co_await file.write(std::move(piece)); !written)
-      co_return refuse({.reason = "This board cannot unpack the backup. Its disk may be full."},
-                       "{}; TMPDIR names another folder", written.error().message);
+      co_return refuse({.remedies = {remedy::advice(
+                            "make room on that disk, or name another folder in TMPDIR")}},
+                       "the backup cannot be unpacked: {}", written.error().message);
   }
   CO_TRY(file.sync());
   co_return sqlite::Database::open(file.temporary(),

@@ -10,7 +10,7 @@ namespace tripod::operations::objects {
 namespace {
 
 const char* validation_of(const PlannedObject& planned) {
-  return planned.is_edited ? "&fieldValidation=Strict" : "";
+  return planned.is_edited ? "Strict" : "Warn";
 }
 
 /// A pod is also forbidden while its ServiceAccount is missing.
@@ -19,16 +19,16 @@ bool is_final_refusal(const PlannedObject& planned, const Error& error) {
          (error != ErrorCode::denied || kind_name(planned.object) != "Pod");
 }
 
-Task<Result<std::vector<kube::OwnerReference>>> find_owners(ObjectApi* api,
+Task<Result<std::vector<kube::OwnerReference>>> find_owners(kube::Client client, ServedKinds* kinds,
                                                             PlannedObject* planned) {
   std::vector<kube::OwnerReference> owners;
   for (kube::OwnerReference& owner : kube::owners_of(planned->saved)) {
-    const std::optional<ServedKind> kind = CO_TRY(co_await api->find_kind(owner.to_json()));
+    const std::optional<ServedKind> kind = CO_TRY(co_await kinds->find(owner.to_json()));
     json::Value existing;
     if (kind) {
       owner.api_version = kind->api_version;
-      existing = CO_TRY(
-          co_await api->find(object_path(*kind, kube::namespace_of(planned->saved), owner.name)));
+      const std::string ns(kind->is_namespaced ? kube::namespace_of(planned->saved) : "");
+      existing = CO_TRY(co_await find_object(client, kind->resource(), ns, owner.name));
     }
     // The garbage collector would delete an object whose owner is gone.
     if (existing.is_null() || kube::is_deleting(existing)) {
@@ -54,11 +54,25 @@ void add_owners(json::Value& object, const std::vector<kube::OwnerReference>& ow
 
 }  // namespace
 
-std::string as_unfinished(const std::string& path) {
-  return std::format("{}?fieldManager={}", path, unfinished_manager);
+kube::Client as_unfinished(const kube::Client& client) {
+  return client.with(
+      {.field_manager = std::string(unfinished_manager), .field_validation = "Warn"});
 }
 
-Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,
+Task<Result<json::Value>> modify_planned(kube::Client client, const PlannedObject* planned,
+                                         std::function<void(json::Value&)> edit,
+                                         std::string subresource) {
+  return modify_object(
+      std::move(client), planned->kind.resource(), std::string(kube::namespace_of(planned->saved)),
+      std::string(kube::name_of(planned->saved)),
+      [edit = std::move(edit)](json::Value& object) {
+        edit(object);
+        return Result<>();
+      },
+      std::move(subresource));
+}
+
+Task<Result<>> try_objects(kube::Client client, const Destination* destination,
                            std::vector<PlannedObject>* plan, NotedWarnings noted) {
   std::set<std::string> unanswered;  // kinds whose webhook is down
   for (PlannedObject& planned : *plan) {
@@ -71,15 +85,17 @@ Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,
     const bool is_elsewhere =
         planned.kind.is_namespaced && destination->find(name_space) == nullptr;
     if (is_elsewhere) json::set(object, {"metadata", "namespace"}, json::Value(dry_run_namespace));
-    const auto answer = co_await api->send_once(
-        std::format("POST {}?dryRun=All{}", object_path(planned.kind, kube::namespace_of(object)),
-                    validation_of(planned)),
-        object);
+    std::vector<std::string> warnings;
+    kube::Client dry =
+        client.with({.dry_run = true, .field_validation = validation_of(planned)},
+                    [&](std::string warning) { warnings.push_back(std::move(warning)); });
+    const Result<json::Value> answer = co_await dry.create(
+        planned.kind.resource(), std::string(kube::namespace_of(object)), object);
     if (answer) {
       // A definition that has changed may drop fields.
       if ((noted == NotedWarnings::all || planned.stage == Stage::extensions) &&
-          !api->warnings().empty() && kind_name(object) != "Endpoints")
-        planned.notes.push_back("the server warns: " + join(api->warnings(), "; "));
+          !warnings.empty() && kind_name(object) != "Endpoints")
+        planned.notes.push_back("the server warns: " + join(warnings, "; "));
     } else if (answer.error() == ErrorCode::cancelled) {
       co_return std::unexpected(answer.error());
     } else if (answer.error() == ErrorCode::unavailable) {
@@ -97,19 +113,21 @@ Task<Result<>> try_objects(ObjectApi* api, const Destination* destination,
   co_return Result<>{};
 }
 
-Task<Result<json::Value>> create_object(ObjectApi* api, PlannedObject* planned) {
+Task<Result<json::Value>> create_object(kube::Client client, PlannedObject* planned) {
   CHECK(planned->is_wanted());
-  const std::string path = object_path(*planned);
   Result<json::Value> stored = json::Value();
-  if (planned->action == Action::create)
-    stored = co_await api->send(
-        "POST " + as_unfinished(object_path(planned->kind, kube::namespace_of(planned->object))) +
-            validation_of(*planned),
-        planned->object);
+  if (planned->action == Action::create) {
+    kube::Client creator = client.with({.field_manager = std::string(unfinished_manager),
+                                        .field_validation = validation_of(*planned)});
+    stored =
+        co_await creator.create(planned->kind.resource(),
+                                std::string(kube::namespace_of(planned->object)), planned->object);
+  }
+  // It also exists if the request was repeated because its answer was lost.
   if (!stored && stored.error() != ErrorCode::conflict) co_return stored;
   if (!stored || stored->is_null()) {
     bool was_blank = false;
-    stored = co_await api->update(as_unfinished(path), [&](json::Value& existing) {
+    stored = co_await modify_planned(as_unfinished(client), planned, [&](json::Value& existing) {
       was_blank = is_blank_default_account(existing);
       if (!was_blank) return;
       json::merge_missing(existing, planned->object);
@@ -125,26 +143,28 @@ Task<Result<json::Value>> create_object(ObjectApi* api, PlannedObject* planned) 
     }
   }
   if (planned->status.is_null()) co_return stored;
-  co_return co_await api->update(as_unfinished(path + "/status"), [&](json::Value& existing) {
+  const auto set_status = [&](json::Value& existing) {
     json::set(existing, {"status"}, planned->status);
-  });
+  };
+  co_return co_await modify_planned(as_unfinished(client), planned, set_status, "status");
 }
 
-Task<Result<>> finish_object(ObjectApi* api, PlannedObject* planned) {
+Task<Result<>> finish_object(kube::Client client, ServedKinds* kinds, PlannedObject* planned) {
   CHECK(planned->is_wanted() && !planned->is_finished);
-  const std::string path = object_path(*planned);
-  const auto owners = CO_TRY(co_await find_owners(api, planned));
+  const auto owners = CO_TRY(co_await find_owners(client, kinds, planned));
   if (!owners.empty() || is_finished_job(planned->saved)) {
-    CO_TRY(co_await api->update(as_unfinished(path), [&](json::Value& existing) {
+    CO_TRY(co_await modify_planned(as_unfinished(client), planned, [&](json::Value& existing) {
       add_owners(existing, owners);
       if (is_finished_job(existing))
         json::set(existing, {"spec", "suspend"}, json::get_bool(planned->saved, "spec", "suspend"));
     }));
   }
-  const json::Value stored = CO_TRY(co_await api->update(path, [&](json::Value& existing) {
-    if (is_unfinished(existing))
-      json::set(existing, {"metadata", "managedFields"}, final_managers(planned->saved, existing));
-  }));
+  const json::Value stored =
+      CO_TRY(co_await modify_planned(client, planned, [&](json::Value& existing) {
+        if (is_unfinished(existing))
+          json::set(existing, {"metadata", "managedFields"},
+                    final_managers(planned->saved, existing));
+      }));
   if (kube::is_deleting(stored)) co_return refuse("something is deleting it again");
   planned->is_finished = true;
   co_return Result<>{};

@@ -155,6 +155,13 @@ int owner_depth(const json::Value& object,
 
 }  // namespace
 
+kube::Resource ServedKind::resource() const {
+  const std::string_view both = api_version;
+  const std::size_t slash = both.find('/');
+  if (slash == std::string_view::npos) return {"", both, plural, kind, is_namespaced};
+  return {both.substr(0, slash), both.substr(slash + 1), plural, kind, is_namespaced};
+}
+
 const json::Value* Destination::find(const json::Value& saved) const {
   const auto found = existing.find(identity_of(saved));
   return found == existing.end() ? nullptr : &found->second;
@@ -250,7 +257,7 @@ std::vector<std::string> exceeded_limits(const json::Value& quota,
     if (each.action != Action::create ||
         kube::namespace_of(each.object) != kube::namespace_of(quota))
       continue;
-    const kube::GroupResource resource{kube::kind_of(each.object).group, each.kind.resource};
+    const kube::GroupResource resource{kube::kind_of(each.object).group, each.kind.plural};
     if (kube::is_selected(quota, resource, each.object))
       kube::add(added, kube::usage_of(resource, each.object, now));
   }

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "firmware/claims/objects/addresses.h"
+#include "firmware/kube/client/resource.h"
 #include "firmware/kube/object.h"
 
 namespace tripod::operations::objects {
@@ -36,10 +37,14 @@ enum class Action : std::uint8_t {
 
 struct ServedKind {
   std::string api_version;
-  std::string resource;
+  std::string plural;
   bool is_namespaced = true;
   bool has_status = false;  // as a subresource
   bool is_planned = false;  // its definition is yet to be created
+  std::string kind = {};
+
+  /// It borrows from this.
+  kube::Resource resource() const;
 };
 
 /// What the cluster serves and has.

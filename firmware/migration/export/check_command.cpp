@@ -7,7 +7,6 @@
 #include "firmware/migration/export/source_cluster.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
-#include "platform/boards/system/host.h"
 #include "platform/os/text_file.h"
 
 namespace tripod::operations::exporting {
@@ -37,10 +36,13 @@ struct ManifestReader {
       if (name == ".git" || name == "node_modules" || bytes > checked_bytes_max) continue;
       const std::string path = std::format("{}/{}", folder, name);
       const std::string shown = prefix + name;
-      if (const std::string target = boards::real_path(path); target != path) {
+      if (const std::string target = storage.real_path(path).value_or(""); target != path) {
         if (!(target + "/").starts_with(root + "/"))
           unread.push_back({shown, "it is a link to nothing in this folder"});
-      } else if (!boards::describe_file(path)) {
+      } else if (const auto file = storage.open_file(path);
+                 !file && file.error() == ErrorCode::denied) {
+        unread.push_back({shown, file.error().message});
+      } else if (!file) {
         read_folder(root, path, shown + "/");
       } else if (migration::is_checked_file(shown)) {
         read_file(path, shown);
@@ -70,14 +72,20 @@ Command check_source_cluster(Context* context, protocol::Export request) {
   Output output{migration::report_text(report), migration::report_json(report)};
 
   TextList obstacles;
+  Plan plan{.action =
+                "The export would copy the files of the claims, one application after another."};
   for (const ClaimGroup& group : group_claims(source.objects, copied_claims(source.storage), {})) {
-    if (const auto plan = plan_copy(source.objects, group); !plan)
-      obstacles.push_back(std::format("{}: {}", group.label(), plan.error().message));
+    if (const auto copy = plan_copy(source.objects, group)) {
+      plan.add(describe_copy(group, *copy));
+    } else {
+      obstacles.push_back(std::format("{}: {}", group.label(), copy.error().message));
+    }
   }
+  json::set(output.json, {"plan"}, json::write_fields(plan));
   json::set(output.json, {"exportObstacles"}, json::Array(obstacles.begin(), obstacles.end()));
   if (!obstacles.empty())
-    output.text += std::format("\nThe export would refuse these claims now:\n  {}\n{}.\n",
-                               join(obstacles, "\n  "), obstacle_remedy);
+    output.text += std::format("\nThe export would refuse these claims now:\n  {}\n{}\n",
+                               join(obstacles, "\n  "), as_sentence(obstacle_remedy));
   if (request.paths.empty()) co_return output;
 
   const auto free_bytes =
@@ -93,9 +101,11 @@ Command check_source_cluster(Context* context, protocol::Export request) {
 Result<Output> check_manifest_paths(os::Storage& storage, const TextList& paths) {
   ManifestReader reader{storage};
   for (const std::string& path : paths) {
-    const std::string root = boards::real_path(path);
+    const std::string root = storage.real_path(path).value_or("");
     if (root.empty()) return refuse("{}: no such file or folder", path);
-    if (!boards::describe_file(root)) {
+    const auto file = storage.open_file(root);
+    if (!file && file.error() == ErrorCode::denied) return std::unexpected(file.error());
+    if (!file) {
       TRY(storage.list(root));
       const std::string prefix = path.ends_with('/') ? path : path + "/";
       reader.read_folder(root, root, paths.size() > 1 ? prefix : "");

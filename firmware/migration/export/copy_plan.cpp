@@ -509,15 +509,33 @@ std::vector<std::string> pods_not_replaced(Objects earlier, Objects now) {
   return keys;
 }
 
-std::string describe_stop(const json::Value& pod) {
-  std::string text(kube::name_of(pod));
-  std::vector<std::string_view> lost;
-  for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
-    if (json::find(volume, "emptyDir") != nullptr || json::find(volume, "ephemeral") != nullptr)
-      lost.push_back(json::get_string(volume, "name"));
+Plan describe_copy(const ClaimGroup& group, const CopyPlan& copy) {
+  Plan plan{.action = group.label()};
+  if (group.is_live) {
+    plan.action += ": its pods keep running, so its files may not fit together";
+  } else if (copy.stopped.empty()) {
+    plan.action += ": no pod writes to it now";
   }
-  if (!lost.empty()) text += std::format(" (loses its temporary volumes: {})", join(lost, ", "));
-  return text;
+  const std::string during = ", during the copy of " + group.label();
+  for (const json::Value& pod : copy.stopped) {
+    const std::string key = kube::key_of(pod);
+    plan.pauses.push_back(
+        {PauseKind::application, key, false, std::format("the pod {}{}", key, during)});
+    std::vector<std::string_view> lost;
+    for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
+      if (json::find(volume, "emptyDir") != nullptr || json::find(volume, "ephemeral") != nullptr)
+        lost.push_back(json::get_string(volume, "name"));
+    }
+    if (lost.empty()) continue;
+    plan.losses.push_back(
+        {.kind = LossKind::files,
+         .subject = key,
+         .board = std::string(json::get_string(pod, "spec", "nodeName")),
+         .text = std::format("the temporary volumes of the pod {}: {}", key, join(lost, ", "))});
+  }
+  if (std::ranges::contains(copy.held, json::Value(json::Object())))
+    plan.notes.push_back(std::format("No new pod starts in {}{}.", group.name_space, during));
+  return plan;
 }
 
 }  // namespace tripod::operations::exporting

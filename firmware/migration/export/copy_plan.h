@@ -6,6 +6,7 @@
 #include <set>
 #include <span>
 
+#include "firmware/admin/plan.h"
 #include "firmware/kube/client/resource.h"
 #include "firmware/migration/folder/export_index.h"
 #include "firmware/migration/storage.h"
@@ -23,7 +24,7 @@ inline constexpr kube::Resource planned_resources[] = {
     kube::resources::resource_quotas};
 
 inline constexpr std::string_view obstacle_remedy =
-    "Try again when that has changed, or name the claims in --live to copy them while their pods "
+    "try again when that has changed, or name the claims in --live to copy them while their pods "
     "run, or in --skip-claims to leave their files out";
 
 using Objects = std::span<const json::Value>;
@@ -79,7 +80,7 @@ bool is_replaceable(const json::Value& pod);
 /// The ready pods with claims that were deleted since `earlier`, and whose workloads are not yet as
 /// ready as they were. `now` has the pods and the workloads.
 std::vector<std::string> pods_not_replaced(Objects earlier, Objects now);
-/// The pod's name, and what its stop costs.
-std::string describe_stop(const json::Value& pod);
+/// What the copy stops, and what is lost by that. Its action is one line about the group.
+Plan describe_copy(const ClaimGroup& group, const CopyPlan& copy);
 
 }  // namespace tripod::operations::exporting

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "firmware/admin/wait.h"
 #include "firmware/kube/client/objects.h"
 #include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/migration/export/check_command.h"
@@ -12,7 +11,6 @@
 #include "firmware/migration/export/source_cluster.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
-#include "platform/boards/system/host.h"
 
 namespace tripod::operations {
 namespace exporting {
@@ -28,8 +26,8 @@ bool has_flags_for_copy(const protocol::Export& request) {
   return request.external_claims || request.skipped_claims || request.live_claims || request.image;
 }
 
-std::string folder_id_of(const std::string& path) {
-  return std::format("{:016x}", fnv1a(boards::real_path(path)));
+std::string folder_id_of(os::Storage& storage, const std::string& path) {
+  return std::format("{:016x}", fnv1a(storage.real_path(path).value_or(path)));
 }
 
 bool is_on_a_node(os::Storage& storage, Objects cluster) {
@@ -40,10 +38,10 @@ bool is_on_a_node(os::Storage& storage, Objects cluster) {
 }
 
 /// An earlier run may have stopped them, and not seen them start.
-Task<Result<>> warn_of_unready_pods(const Context* context, objects::ObjectApi* api,
+Task<Result<>> warn_of_unready_pods(const Context* context, kube::Client client,
                                     std::vector<ExportedClaim> claims) {
   if (claims.empty()) co_return Result<>{};
-  const auto pods = CO_TRY(co_await list_pods(api, ""));
+  const auto pods = CO_TRY(co_await list_objects(client, resources::pods));
   for (const json::Value& pod : pods) {
     const auto is_used = [&](const ExportedClaim& each) {
       const auto [name_space, name] = kube::split_key(each.claim);
@@ -57,25 +55,19 @@ Task<Result<>> warn_of_unready_pods(const Context* context, objects::ObjectApi* 
 }
 
 /// Import waits only for workloads that were saved as ready, so an earlier pause must be over.
-Task<Result<>> wait_for_stopped_pods(const Context* context, objects::ObjectApi* api,
-                                     Objects earlier) {
-  const MonotonicTime deadline = context->world.clock.now() + context->timeout;
-  for (bool is_first = true;; is_first = false) {
-    std::vector<json::Value> now;
-    for (const kube::Resource& resource : restarted_resources) {
-      auto items = CO_TRY(co_await api->list(kube::path_of(resource, {}, {}, {})));
-      std::ranges::move(items, std::back_inserter(now));
-    }
+Task<Result<>> wait_for_stopped_pods(const Context* context, kube::Client client, Objects earlier) {
+  for (Wait wait(*context);;) {
+    const auto now = CO_TRY(co_await objects::list_all(client, restarted_resources));
     const TextList pods = pods_not_replaced(earlier, now);
     if (pods.empty()) co_return Result<>{};
     const std::string text =
         std::format("no ready pod has replaced {} since the earlier run", join(pods, ", "));
-    if (context->world.clock.now() > deadline) {
+    if (wait.is_over()) {
       context->warn(text + "; the import will not wait for one");
       co_return Result<>{};
     }
-    if (is_first) context->progress(std::format("{}; waiting up to {}", text, context->timeout));
-    CO_TRY(co_await context->pause());
+    wait.report(std::format("{}; waiting up to {}", text, context->timeout));
+    CO_TRY(co_await wait.next());
   }
 }
 
@@ -133,9 +125,9 @@ Result<> check_same_export(const ExportFolder& folder, std::string_view cluster_
                   index.server);
   if (std::ranges::is_permutation(index.namespaces, request.namespaces.value_or(TextList())))
     return {};
-  return refuse("{} was begun {}; do the same again, or name a new folder", folder.path(),
-                index.namespaces.empty() ? "without --namespace"
-                                         : "with --namespace " + join(index.namespaces, ","));
+  return refuse({.field = "namespace"},
+                "{} was begun for {}; do the same again, or name a new folder", folder.path(),
+                index.namespaces.empty() ? "all namespaces" : join(index.namespaces, ","));
 }
 
 /// The old cluster may be gone by now.
@@ -148,11 +140,11 @@ Command verify_complete(Context* context, const ExportFolder* folder, protocol::
   if (has_flags_for_copy(request) || request.skipped_kinds)
     context->warn(std::format("--skip-kinds, {} do not change a complete export", flags_for_copy));
   if (cluster) {
-    objects::ObjectApi api(*context, cluster->session);
-    Result<> cleaned = co_await remove_leftovers(context, &api, folder_id_of(folder->path()));
-    if (cleaned) cleaned = co_await warn_of_unready_pods(context, &api, index.claims);
+    const kube::Client client = cluster->session.client(Retry::until_timeout);
+    Result<> cleaned = co_await remove_leftovers(
+        context, client, folder_id_of(context->world.storage, folder->path()));
+    if (cleaned) cleaned = co_await warn_of_unready_pods(context, client, index.claims);
     if (!cleaned) context->warn(cleaned.error().message);
-    co_await api.close();
   }
   const auto contents = CO_TRY(folder->read_contents(ExportEdits::refused));
   for (const ExportedClaim& claim : index.claims)
@@ -184,7 +176,7 @@ class Exporter {
       CO_TRY(co_await take_over());
       // A run that has saved no objects has stopped no pod.
       if (const auto earlier = folder_->read_contents(ExportEdits::refused))
-        CO_TRY(co_await wait_for_stopped_pods(&context_, &environment_.api, earlier->objects));
+        CO_TRY(co_await wait_for_stopped_pods(&context_, client(), earlier->objects));
     }
     index_ = {.cluster_uid = cluster.uid,
               .server = cluster.session.url,
@@ -193,7 +185,7 @@ class Exporter {
               .namespaces = request_.namespaces.value_or(TextList())};
     source_ = CO_TRY(co_await read_source(&context_, cluster.session, &request_));
     if (!source_.unreadable.empty())
-      co_return refuse("{}Correct that, or leave them out by --skip-kinds",
+      co_return refuse({.field = "skip-kinds"}, "{}Correct that, or leave them out",
                        titled_list("nothing was changed, because these kinds cannot be read",
                                    source_.unreadable));
     const std::vector<ClaimGroup> groups = CO_TRY(choose_claims());
@@ -201,15 +193,15 @@ class Exporter {
       const bool is_kept = co_await keep_if_saved(group);
       if (!is_kept) copies_.emplace_back(environment_, group);
     }
-    const TextList steps = CO_TRY(co_await rehearse());
-    CO_TRY(co_await warn_of_unready_pods(&context_, &environment_.api, index_.claims));
+    const std::vector<Plan> copies = CO_TRY(co_await rehearse());
+    CO_TRY(co_await warn_of_unready_pods(&context_, client(), index_.claims));
     if (is_on_a_node(context_.world.storage, source_.objects) ||
         cluster.session.server.host == "127.0.0.1")
       context_.warn(std::format(
           "this computer seems to be a node of the cluster; copy the folder {} to another "
           "computer before you install tripod on this one",
           path()));
-    CO_TRY(co_await context_.confirm_text(question(steps)));
+    CO_TRY(co_await context_.confirm(plan_export(copies)));
     context_.console.catch_interruptions();
     CO_TRY(co_await save());
     co_return output();
@@ -217,17 +209,20 @@ class Exporter {
 
  private:
   const std::string& path() const { return request_.paths.front(); }
+  kube::Client client() const { return environment_.session.client(Retry::until_timeout); }
 
   Task<Result<>> take_over() {
-    environment_.folder_id = folder_id_of(path());
-    return remove_leftovers(&context_, &environment_.api, environment_.folder_id);
+    environment_.folder_id = folder_id_of(context_.world.storage, path());
+    return remove_leftovers(&context_, client(), environment_.folder_id);
   }
 
-  Result<ClaimKeys> named_claims(std::string_view flag, const std::optional<TextList>& keys) const {
+  Result<ClaimKeys> named_claims(const std::string& flag,
+                                 const std::optional<TextList>& keys) const {
     ClaimKeys named;
     for (const std::string& key : keys.value_or(TextList())) {
       if (!source_.storage.claims.contains(key))
-        return refuse("--{} {}: the export has no such claim; expected NAMESPACE/NAME", flag, key);
+        return refuse({.field = flag}, "{}: the export has no such claim; expected NAMESPACE/NAME",
+                      key);
       named.insert(key);
     }
     return named;
@@ -251,8 +246,8 @@ class Exporter {
         continue;
       }
       const std::string reason = has_files ? "--skip-claims leaves its files out" : claim.reason;
-      if (live.contains(key)) return refuse("--live {}: {}", key, reason);
-      if (external.contains(key)) return refuse("--copy-claims {}: {}", key, reason);
+      if (live.contains(key)) return refuse({.field = "live"}, "{}: {}", key, reason);
+      if (external.contains(key)) return refuse({.field = "copy-claims"}, "{}: {}", key, reason);
       if (has_files ||
           std::ranges::contains(report.not_saved, subject, &migration::Remark::subject))
         index_.not_saved.push_back({subject, reason, key});
@@ -287,25 +282,30 @@ class Exporter {
     co_return true;
   }
 
-  Task<Result<TextList>> rehearse() {
-    TextList steps;
+  Task<Result<std::vector<Plan>>> rehearse() {
+    std::vector<Plan> steps;
     TextList obstacles;
     for (GroupCopy& copy : copies_) {
       const auto step = co_await copy.rehearse(source_.objects);
       if (step) {
-        steps.push_back(copy.group().label() + ": " + *step);
+        steps.push_back(*step);
       } else {
         obstacles.push_back(copy.group().label() + ": " + step.error().message);
       }
     }
     if (obstacles.empty()) co_return steps;
-    co_return refuse(
-        "{}{}",
-        titled_list("nothing was changed, because these claims cannot be copied", obstacles),
-        obstacle_remedy);
+    co_return refuse({.remedies = {remedy::advice(std::string(obstacle_remedy))}},
+                     "nothing was changed, because these claims cannot be copied:\n  {}",
+                     join(obstacles, "\n  "));
   }
 
-  std::string question(const TextList& steps) const {
+  Plan plan_export(const std::vector<Plan>& copies) const {
+    Plan plan;
+    TextList steps;
+    for (const Plan& copy : copies) {
+      steps.push_back(copy.action);
+      plan.add(copy);
+    }
     TextList kept;
     for (const ExportedClaim& each : index_.claims) kept.push_back(each.claim + " of " + each.time);
     std::string text = std::format("This saves {} objects of {} into {}, with their Secrets.\n",
@@ -314,20 +314,24 @@ class Exporter {
     text += titled_list("It keeps the archives of an earlier run", kept);
     text +=
         titled_list("It copies the files of these claims, one application after another", steps);
+    plan.action = trim(text);
     if (!steps.empty())
-      text +=
+      plan.notes.emplace_back(
           "Stopped pods start again after their copy. If this command is killed, that takes about "
-          "a minute, or about 6 minutes on Kubernetes 1.32 to 1.34.\n";
-    text += titled_list("These need a change on tripod, which --check explains", changes_);
-    text += titled_list("It does NOT save", index_.not_saved);
-    return std::string(trim(text));
+          "a minute, or about 6 minutes on Kubernetes 1.32 to 1.34.");
+    for (const std::string& list :
+         {titled_list("These need a change on tripod, which --check explains", changes_),
+          titled_list("It does NOT save", index_.not_saved)}) {
+      if (!list.empty()) plan.notes.emplace_back(trim(list));
+    }
+    return plan;
   }
 
   /// One group's failure does not end the export.
   Task<Result<>> note_failure(std::vector<ExportOmission>* list, std::string label, Error error) {
     if ((co_await async::current_scope()).cancelled()) co_return std::unexpected(error);
     if (error.message.starts_with(label + ": ")) error.message.erase(0, label.size() + 2);
-    context_.warn(label + ": " + error.message);
+    context_.warn(label + ": " + error.message, details_of(error));
     list->push_back({label, error.message});
     co_return Result<>{};
   }
@@ -417,8 +421,8 @@ Result<> check_flags(const protocol::Export& request) {
   if (std::ranges::contains(request.paths, "") || std::ranges::contains(request.paths, "-"))
     return refuse("expected the name of a FOLDER");
   if (request.namespaces && request.namespaces->empty())
-    return refuse("--namespace: expected a name");
-  if (request.image && request.image->empty()) return refuse("--image: expected a name");
+    return refuse({.field = "namespace"}, "expected a name");
+  if (request.image && request.image->empty()) return refuse({.field = "image"}, "expected a name");
   if (request.check && has_flags_for_copy(request))
     return refuse("{}: not with --check, which copies nothing", flags_for_copy);
   if (request.manifests && (request.namespaces || request.skipped_kinds ||
@@ -437,12 +441,9 @@ Command save_cluster(Context* context, protocol::Export request) {
   if (folder && folder->index().is_complete)
     co_return co_await verify_complete(context, &*folder, request);
   const SourceCluster cluster = CO_TRY(co_await connect_to_source(context));
-  objects::ObjectApi api(*context, cluster.session);
   const std::string image = request.image.value_or(std::string(default_transfer_image));
-  Exporter exporter({*context, api, cluster.session, image}, request, folder);
-  auto output = co_await exporter.run(cluster);
-  co_await api.close();
-  co_return output;
+  Exporter exporter({*context, cluster.session, image}, request, folder);
+  co_return co_await exporter.run(cluster);
 }
 
 }  // namespace

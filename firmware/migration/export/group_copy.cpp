@@ -3,18 +3,17 @@
 #include <algorithm>
 #include <ranges>
 
-#include "firmware/admin/wait.h"
 #include "firmware/kube/client/objects.h"
 #include "firmware/migration/export/hold.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/text.h"
-#include "platform/boards/system/host.h"
 
 namespace tripod::operations::exporting {
 namespace {
 
 /// If a webhook in a stopped pod blocks the release, the keepalives must end soon.
 constexpr std::chrono::seconds release_timeout{30};
+constexpr std::chrono::seconds pod_watch_interval{1};
 
 /// Makes the pod meet the Pod Security level `restricted`.
 void run_as(json::Value& manifest, const json::Value& user) {
@@ -78,9 +77,8 @@ Task<Result<json::Value>> GroupCopy::reader_manifest(std::size_t index) const {
 }
 
 Task<Result<>> GroupCopy::rehearse_stop(json::Value pod) const {
-  json::Value options;
-  json::ensure_array(options, {"dryRun"}).push_back("All");
-  CO_TRY(co_await delete_pod(&api_, pod, std::move(options)));
+  kube::Client dry = client_.with({.dry_run = true, .field_validation = "Warn"});
+  CO_TRY(co_await delete_pod(dry, pod));
   // A policy may be newer than the pod. A quota would count the pod twice in this dry run.
   if (plan_.has_quota) co_return Result<>{};
   const std::string name(kube::name_of(pod));
@@ -89,13 +87,13 @@ Task<Result<>> GroupCopy::rehearse_stop(json::Value pod) const {
   for (const char* key : {"nodeName", "priority", "overhead", "ephemeralContainers"})
     json::erase(pod, {"spec", key});
   json::set(pod, {"metadata", "generateName"}, "tripod-export-");
-  const std::string path = kube::path_of(kube::resources::pods, group_.name_space, {}, {});
-  const auto answer = co_await api_.send("POST " + path + "?dryRun=All", std::move(pod));
+  const Result<json::Value> answer =
+      co_await dry.create(resources::pods, group_.name_space, std::move(pod));
   if (answer || answer.error() != ErrorCode::denied) co_return Result<>{};
   co_return wrap(std::format("the pod {} could not start again", name), answer.error());
 }
 
-Task<Result<std::string>> GroupCopy::rehearse(Objects cluster) {
+Task<Result<Plan>> GroupCopy::rehearse(Objects cluster) {
   if (auto plan = plan_copy(cluster, group_); plan || plan.error() != ErrorCode::unavailable) {
     plan_ = CO_TRY(std::move(plan));
   } else {
@@ -106,26 +104,14 @@ Task<Result<std::string>> GroupCopy::rehearse(Objects cluster) {
   for (const json::Value& pod : plan_.stopped) {
     if (!kube::is_deleting(pod)) CO_TRY(co_await rehearse_stop(pod));
   }
-  if (group_.is_live) co_return "its pods keep running, so its files may not fit together";
-  std::string line =
-      plan_.stopped.empty()
-          ? "no pod writes to it now"
-          : "stops " + join(plan_.stopped | std::views::transform(describe_stop), ", ");
-  if (std::ranges::contains(plan_.held, json::Value(json::Object())))
-    line += "; no new pod of the namespace starts meanwhile";
-  co_return line;
+  co_return describe_copy(group_, plan_);
 }
 
 /// Hours may have passed since the objects were read.
 Task<Result<>> GroupCopy::update_plan() {
-  const MonotonicTime deadline = context_.world.clock.now() + context_.timeout;
-  for (bool is_first = true;; is_first = false) {
-    std::vector<json::Value> cluster;
-    for (const kube::Resource& resource : planned_resources) {
-      const std::string name_space = resource.namespaced ? group_.name_space : "";
-      auto items = CO_TRY(co_await api_.list(kube::path_of(resource, name_space, {}, {})));
-      std::ranges::move(items, std::back_inserter(cluster));
-    }
+  for (Wait wait(context_);;) {
+    const auto cluster =
+        CO_TRY(co_await objects::list_all(client_, planned_resources, group_.name_space));
     Result<> planned = plan_copy(cluster, group_).and_then([&](CopyPlan plan) {
       plan_ = std::move(plan);
       return check_start_order(cluster, plan_);
@@ -134,12 +120,9 @@ Task<Result<>> GroupCopy::update_plan() {
     for (const json::Value& object : cluster) {
       if (group_.conflicts_with(object)) earlier_pods_.emplace(kube::uid_of(object));
     }
-    if (planned || planned.error() != ErrorCode::unavailable ||
-        context_.world.clock.now() > deadline)
-      co_return planned;
-    if (is_first)
-      context_.progress(std::format("{}: {}; waiting", group_.label(), planned.error().message));
-    CO_TRY(co_await context_.pause());
+    if (planned || planned.error() != ErrorCode::unavailable) co_return planned;
+    wait.report(std::format("{}: {}; waiting", group_.label(), planned.error().message));
+    CO_TRY(co_await wait.or_fail(std::unexpected(planned.error())));
   }
 }
 
@@ -157,8 +140,9 @@ Task<Result<>> GroupCopy::measure_one(std::size_t index) {
     context_.warn(
         std::format("{}: {} has no GNU tar, so the copy will lack extended attributes, ACLs, the "
                     "holes of sparse files, the owners of symbolic links and exact times; to keep "
-                    "them, press Ctrl-C and name another --image",
-                    group_.label(), environment_.image));
+                    "them, press Ctrl-C and name another image",
+                    group_.label(), environment_.image),
+        choose_other_image());
   if (must_wait_for_stop(claim)) {
     context_.warn(group_.key_of(claim) +
                   " has ReadWriteOncePod, so its size is not known before its pod stops");
@@ -180,8 +164,9 @@ Task<Result<std::uint64_t>> GroupCopy::measure(const ExportFolder* folder) {
     if (!measured) co_return std::unexpected(measured.error());
     std::uint64_t bytes = measured_bytes_[group_.claims[i].name];
     for (const std::string_view suffix : {std::string_view(), partial_download_suffix}) {
-      if (const auto file = boards::describe_file(folder->archive_path(key).append(suffix)))
-        bytes -= std::min(bytes, file->bytes);
+      if (const auto file =
+              context_.world.storage.open_file(folder->archive_path(key).append(suffix)))
+        bytes -= std::min(bytes, (*file)->size_bytes());
     }
     needed_bytes += bytes;
   }
@@ -204,7 +189,7 @@ Task<Result<>> GroupCopy::start_transfer_pods() {
 
 Task<Result<bool>> GroupCopy::is_any_pod_running() {
   bool is_running = false;
-  const auto pods = CO_TRY(co_await list_pods(&api_, group_.name_space));
+  const auto pods = CO_TRY(co_await objects::list_all(client_, resources::pods, group_.name_space));
   for (const json::Value& pod : pods) {
     if (!group_.conflicts_with(pod)) continue;
     if (!earlier_pods_.contains(kube::uid_of(pod)))
@@ -229,15 +214,12 @@ Task<Result<>> GroupCopy::stop_pods() {
     if (kube::is_deleting(pod)) continue;
     CHECK(is_replaceable(pod));
     deleted_pods_.push_back(pod);
-    CO_TRY(co_await delete_pod(&api_, pod));
+    CO_TRY(co_await delete_pod(client_, pod));
   }
-  const MonotonicTime deadline = context_.world.clock.now() + grace + context_.timeout;
-  for (;;) {
+  for (Wait wait(context_, grace + context_.timeout, stopped_poll_interval);;) {
     const bool is_running = CO_TRY(co_await is_any_pod_running());
     if (!is_running) co_return Result<>{};
-    if (context_.world.clock.now() > deadline)
-      co_return fail(ErrorCode::timeout, "its pods have not stopped in time");
-    CO_TRY(co_await short_pause(context_));
+    CO_TRY(co_await wait.or_fail(fail(ErrorCode::timeout, "its pods have not stopped in time")));
   }
 }
 
@@ -271,7 +253,7 @@ Task<void> GroupCopy::download_all(ExportFolder* folder, Scope* watch, Result<>*
 
 /// A pod with a nodeName passes no scheduler, so the hold does not stop it.
 Task<void> GroupCopy::watch_pods(Scope* download, Result<>* outcome) {
-  while (co_await context_.pause()) {
+  while (co_await async::sleep_for(context_.world.clock, pod_watch_interval)) {
     const auto running = co_await is_any_pod_running();
     if (running || running.error() != ErrorCode::conflict) continue;
     *outcome = std::unexpected(running.error());
@@ -329,7 +311,7 @@ Task<void> GroupCopy::remove_transfer_pods() {
     if (!deleted_pods_.empty())
       context_.progress(group_.label() + ": letting its pods start again");
     warn_of(co_await async::with_timeout(context_.world.clock, release_timeout,
-                                         release_hold(&context_, &api_, hold_->object())));
+                                         release_hold(&context_, client_, hold_->object())));
   }
   if (hold_) warn_of(co_await hold_->remove());
   for (TransferPod& reader : readers_) warn_of(co_await reader.remove());
@@ -342,8 +324,8 @@ Task<Result<>> GroupCopy::copy(ExportFolder* folder) {
   for (const GroupedClaim& claim : group_.claims) {
     const std::string path = folder->archive_path(group_.key_of(claim));
     if (group_.is_live || !context_.world.storage.exists(path)) continue;
-    const auto archive = co_await async::run_on(context_.world.storage_lane,
-                                                [&path] { return inspect_archive(path); });
+    const auto archive = co_await async::run_on(
+        context_.world.storage_lane, [&] { return inspect_archive(context_.world.storage, path); });
     if (archive) archives_[claim.name] = *archive;
   }
   Result<> copied = co_await stop_and_download(folder);
@@ -353,22 +335,18 @@ Task<Result<>> GroupCopy::copy(ExportFolder* folder) {
 
 Task<Result<>> GroupCopy::wait_for_restart() {
   if (deleted_pods_.empty()) co_return Result<>{};
-  const MonotonicTime deadline = context_.world.clock.now() + context_.timeout;
-  for (;;) {
-    auto pods = CO_TRY(co_await list_pods(&api_, group_.name_space));
+  for (Wait wait(context_, context_.timeout, stopped_poll_interval);;) {
+    auto pods = CO_TRY(co_await objects::list_all(client_, resources::pods, group_.name_space));
     std::erase_if(pods, [&](const json::Value& pod) {
       return !group_.conflicts_with(pod) || !kube::is_pod_active(pod) || !is_replaceable(pod);
     });
     if (!pods.empty() && std::ranges::count_if(pods, kube::is_pod_ready) >=
                              std::ranges::count_if(deleted_pods_, kube::is_pod_ready))
       co_return Result<>{};
-    if (context_.world.clock.now() > deadline)
-      co_return fail(
-          ErrorCode::timeout,
-          std::format("no ready pod has replaced {} within {}; see `kubectl -n {} get "
-                      "pods,events`",
-                      names_of_pods(deleted_pods_), context_.timeout, group_.name_space));
-    CO_TRY(co_await short_pause(context_));
+    CO_TRY(co_await wait.or_fail(
+        fail(ErrorCode::timeout,
+             std::format("no ready pod has replaced {} within {}; see the pods and events of {}",
+                         names_of_pods(deleted_pods_), context_.timeout, group_.name_space))));
   }
 }
 

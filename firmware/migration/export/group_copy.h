@@ -17,7 +17,6 @@ inline std::string subject_of_losses(const std::string& claim) {
 
 struct CopyEnvironment {
   Context& context;
-  objects::ObjectApi& api;
   Session session;
   std::string image;
   std::string folder_id = {};
@@ -29,13 +28,13 @@ class GroupCopy {
   GroupCopy(const CopyEnvironment& environment, ClaimGroup group)
       : environment_(environment),
         context_(environment.context),
-        api_(environment.api),
+        client_(environment.session.client(Retry::until_timeout)),
         group_(std::move(group)) {}
 
   const ClaimGroup& group() const { return group_; }
 
-  /// Plans the copy, and tries it by dry runs. Returns a line for the question.
-  Task<Result<std::string>> rehearse(Objects cluster);
+  /// Plans the copy, and tries it by dry runs. Returns what describe_copy() says.
+  Task<Result<Plan>> rehearse(Objects cluster);
   /// Has the image pulled, and stops no pod. Returns the bytes that the folder still needs.
   Task<Result<std::uint64_t>> measure(const ExportFolder* folder);
   /// Adds all of the claims to the folder's index, or none.
@@ -65,7 +64,7 @@ class GroupCopy {
 
   const CopyEnvironment& environment_;
   Context& context_;
-  objects::ObjectApi& api_;
+  kube::Client client_;
   ClaimGroup group_;
   CopyPlan plan_;
   std::map<std::string, std::uint64_t> measured_bytes_;  // by the claim's name

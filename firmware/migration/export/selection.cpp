@@ -72,7 +72,12 @@ std::map<std::string, objects::ServedKind> select_kinds(std::span<const json::Va
         return std::ranges::contains(json::items_of(resource, "verbs"), verb, json::as_string);
       };
       if (name.contains('/') || !has_verb("list") || !has_verb("delete")) continue;
-      kinds.try_emplace(name + suffix, version, name, json::get_bool(resource, "namespaced"));
+      kinds.try_emplace(
+          name + suffix,
+          objects::ServedKind{.api_version = version,
+                              .plural = name,
+                              .is_namespaced = json::get_bool(resource, "namespaced"),
+                              .kind = std::string(json::get_string(resource, "kind"))});
     }
   }
   kinds.erase("events");

@@ -2,9 +2,8 @@
 
 #include <algorithm>
 
-#include "firmware/claims/objects/object_api.h"
+#include "firmware/claims/objects/discovery.h"
 #include "firmware/kube/client/objects.h"
-#include "firmware/kube/client/resource.h"
 #include "firmware/migration/export/copy_plan.h"
 #include "firmware/migration/export/selection.h"
 #include "platform/async/sync.h"
@@ -20,16 +19,19 @@ constexpr std::chrono::seconds list_retry_timeout{5};
 
 class SourceReader {
  public:
-  SourceReader(objects::ObjectApi& api, const protocol::Export& request)
-      : api_(api), request_(request), skipped_(request.skipped_kinds.value_or(TextList())) {}
+  SourceReader(kube::Client client, const protocol::Export& request)
+      : client_(std::move(client)),
+        request_(request),
+        skipped_(request.skipped_kinds.value_or(TextList())) {}
 
   Task<Result<SourceObjects>> read() {
     const auto kinds = CO_TRY(co_await discover());
     for (const std::string& name : skipped_) {
       if (!kinds.contains(name))
-        co_return refuse("--skip-kinds {}: no such kind; expected a name such as jobs.batch", name);
+        co_return refuse({.field = "skip-kinds"},
+                         "{}: no such kind; expected a name such as jobs.batch", name);
       if (is_needed_for_plan(name))
-        co_return refuse("--skip-kinds {}: the export needs this kind", name);
+        co_return refuse({.field = "skip-kinds"}, "{}: the export needs this kind", name);
     }
     for (const auto& [name, kind] : kinds) CO_TRY(co_await read_kind(name, kind));
     std::erase_if(source_.objects, is_of_transfer);
@@ -45,9 +47,9 @@ class SourceReader {
   }
 
   /// Begins again after a failure, because the token for the next page may have expired.
-  Task<Result<std::vector<json::Value>>> list(std::string path) {
+  Task<Result<std::vector<json::Value>>> list(kube::Resource resource) {
     for (int attempt = 1;; ++attempt) {
-      auto items = co_await api_.list(path);
+      auto items = co_await objects::list_all(client_, resource);
       if (items || items.error() == ErrorCode::denied || attempt == list_attempts_max)
         co_return items;
     }
@@ -56,7 +58,7 @@ class SourceReader {
   /// Returns their group versions. Their objects are views, or lie in the storage of their servers.
   Task<Result<std::set<std::string>>> leave_out_aggregated_apis() {
     std::set<std::string> versions;
-    const auto services = CO_TRY(co_await list("/apis/apiregistration.k8s.io/v1/apiservices"));
+    const auto services = CO_TRY(co_await list(resources::api_services));
     for (const json::Value& service : services) {
       if (json::get_object(service, "spec", "service") == nullptr) continue;
       const std::string group = text_at(service, "spec", "group");
@@ -75,8 +77,8 @@ class SourceReader {
   Task<Result<std::map<std::string, objects::ServedKind>>> discover() {
     std::set<std::string> done = CO_TRY(co_await leave_out_aggregated_apis());
     std::vector<json::Value> lists;
-    lists.push_back(CO_TRY(co_await api_.send("GET /api/v1")));
-    const json::Value groups = CO_TRY(co_await api_.send("GET /apis"));
+    lists.push_back(CO_TRY(co_await client_.get_raw(kube::discovery_path("", "v1"))));
+    const json::Value groups = CO_TRY(co_await client_.get_raw(kube::discovery_path("")));
     for (const json::Value& group : json::items_of(groups, "groups")) {
       TextList versions{text_at(group, "preferredVersion", "groupVersion")};
       for (const json::Value& version : json::items_of(group, "versions"))
@@ -84,13 +86,12 @@ class SourceReader {
       for (const std::string& version : versions) {
         if (version.empty() || done.contains(version)) continue;
         done.insert(version);
-        auto resources = co_await api_.find("/apis/" + version);
-        if (!resources) co_return wrap("the kinds of " + version, resources.error());
-        lists.push_back(std::move(*resources));
+        auto served = co_await objects::read_resource_list(client_, version);
+        if (!served) co_return wrap("the kinds of " + version, served.error());
+        lists.push_back(std::move(*served));
       }
     }
-    const auto definitions =
-        CO_TRY(co_await list("/apis/apiextensions.k8s.io/v1/customresourcedefinitions"));
+    const auto definitions = CO_TRY(co_await list(resources::definitions));
     auto kinds = select_kinds(lists, definitions);
     for (const json::Value& definition : definitions) {
       if (const std::string name(kube::name_of(definition)); !kinds.contains(name))
@@ -104,14 +105,14 @@ class SourceReader {
       source_.left_out.push_back({"all " + name, "--skip-kinds names them"});
       co_return Result<>{};
     }
-    auto items = co_await list(objects::object_path(kind, {}));
+    auto items = co_await list(kind.resource());
     if (items) {
       std::ranges::move(*items, std::back_inserter(source_.objects));
       co_return Result<>{};
     }
     if (is_needed_for_plan(name)) co_return wrap(name, items.error());
     // Unless the server answers, the fault is not with this kind.
-    CO_TRY(co_await api_.send("GET /version"));
+    CO_TRY(co_await client_.get_raw("/version"));
     source_.unreadable.push_back({name, items.error().message});
     co_return Result<>{};
   }
@@ -119,7 +120,7 @@ class SourceReader {
   Result<> keep_only(const TextList& namespaces) {
     for (const std::string& name : namespaces) {
       if (!std::ranges::contains(source_.objects, "Namespace/" + name, objects::label_of))
-        return refuse("--namespace {}: the cluster has no such namespace", name);
+        return refuse({.field = "namespace"}, "{}: the cluster has no such namespace", name);
     }
     select_namespaces_with_components(source_.objects, namespaces);
     std::erase_if(source_.storage.claims, [&](const auto& claim) {
@@ -130,7 +131,7 @@ class SourceReader {
     return {};
   }
 
-  objects::ObjectApi& api_;
+  kube::Client client_;
   const protocol::Export& request_;
   TextList skipped_;
   SourceObjects source_;
@@ -138,7 +139,7 @@ class SourceReader {
 
 Task<Result<std::string>> read_cluster_uid(Session session) {
   const json::Value system =
-      CO_TRY(co_await ask(std::move(session), "GET", "/api/v1/namespaces/kube-system", nullptr));
+      CO_TRY(co_await session.client().get(resources::namespaces, "", "kube-system"));
   if (kube::uid_of(system).empty()) co_return refuse("it is no Kubernetes API server");
   co_return std::string(kube::uid_of(system));
 }
@@ -172,7 +173,7 @@ Task<Result<SourceCluster>> connect_to_source(Context* context) {
         std::format("; if {} is copied from a node, replace 127.0.0.1 in it by that node's address",
                     session.file);
   if (!uid) co_return wrap("the cluster to export", uid.error());
-  const json::Value version = CO_TRY(co_await ask(session, "GET", "/version", nullptr));
+  const json::Value version = CO_TRY(co_await session.client().get_raw("/version"));
   Session fixed = co_await with_fixed_address(session, *uid);
   co_return SourceCluster{std::move(fixed), *uid, text_at(version, "gitVersion")};
 }
@@ -180,13 +181,9 @@ Task<Result<SourceCluster>> connect_to_source(Context* context) {
 Task<Result<SourceObjects>> read_source(const Context* context, Session session,
                                         const protocol::Export* request) {
   context->progress("reading the objects of " + session.url);
-  Context for_lists = *context;
-  for_lists.timeout = list_retry_timeout;
-  objects::ObjectApi api(for_lists, session);
-  SourceReader reader(api, *request);
-  auto source = co_await reader.read();
-  co_await api.close();
-  co_return source;
+  session.timeout = list_retry_timeout;
+  SourceReader reader(session.client(Retry::until_timeout), *request);
+  co_return co_await reader.read();
 }
 
 Task<migration::ClaimUsage> read_claim_usage(Session session, const SourceObjects* source) {
@@ -194,8 +191,8 @@ Task<migration::ClaimUsage> read_claim_usage(Session session, const SourceObject
   for (const json::Value& node : source->objects) {
     if (objects::kind_name(node) != "Node" || kube::condition_status(node, "Ready") != "True")
       continue;
-    const std::string path = kube::path_of(kube::resources::nodes, {}, kube::name_of(node), {});
-    const auto summary = co_await ask(session, "GET", path + "/proxy/stats/summary", nullptr);
+    const auto summary = co_await session.client().get_raw(
+        kube::path_of(resources::nodes, {}, kube::name_of(node), "proxy") + "/stats/summary");
     if (!summary) continue;
     for (const json::Value& pod : json::items_of(*summary, "pods")) {
       for (const json::Value& volume : json::items_of(pod, "volume")) {

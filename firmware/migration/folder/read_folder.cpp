@@ -5,10 +5,10 @@
 #include "firmware/claims/objects/plan.h"
 #include "firmware/migration/folder/export_folder.h"
 #include "firmware/migration/folder/object_edits.h"
+#include "firmware/protocol/requests/export.h"
 #include "platform/async/sync.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
-#include "platform/linux/files/file_reader.h"
 
 namespace tripod::operations {
 namespace {
@@ -25,15 +25,15 @@ std::unexpected<Error> damaged_export(std::string_view what) {
 }
 
 /// Refuses a pipe or a device, which might never end.
-Result<Bytes> read_regular_file(const std::string& path) {
-  const auto file = TRY(linux_os::open_file(path));
+Result<Bytes> read_regular_file(os::Storage& storage, const std::string& path) {
+  const auto file = TRY(storage.open_file(path));
   if (file->size_bytes() > folder_file_bytes_max)
     return fail(ErrorCode::too_large, path + " is too large");
   return file->read(static_cast<std::size_t>(file->size_bytes()));
 }
 
-Result<Bytes> read_required_file(const std::string& path) {
-  auto text = read_regular_file(path);
+Result<Bytes> read_required_file(os::Storage& storage, const std::string& path) {
+  auto text = read_regular_file(storage, path);
   if (!text && text.error() == ErrorCode::not_found) return damaged_export(path + " is missing");
   return text;
 }
@@ -54,10 +54,11 @@ std::unexpected<Error> refuse_edits(const std::string& folder, std::vector<std::
     edits.resize(listed_edits_max);
     edits.push_back(std::format("and {} more", count - listed_edits_max));
   }
-  return fail(ErrorCode::corrupt,
-              std::format("{} differs from what was exported:\n  {}\nIf you made these changes, "
-                          "import it with --accept-edits. Otherwise use another copy of the folder",
-                          folder, join(edits, "\n  ")));
+  return explain(
+      {.override_flag = "accept-edits"},
+      {ErrorCode::corrupt, std::format("{} differs from what was exported:\n  {}\nUnless you made "
+                                       "these changes, use another copy of the folder",
+                                       folder, join(edits, "\n  "))});
 }
 
 }  // namespace
@@ -67,22 +68,22 @@ Result<ExportFolder> ExportFolder::open_for_import(os::Storage& storage, const s
   ExportFolder folder(storage, path, TRY(linux_os::LockedFolder::open(path)));
   if (!storage.exists(folder.path_of(export_index_file)))
     return fail(ErrorCode::not_found,
-                std::format("{} has no {}; name the folder that `tripod export` has written", path,
+                std::format("{} has no {}; name the folder that an export has written", path,
                             export_index_file));
   TRY(folder.read_index());
   const bool has_objects = !folder.index_.source_sha256.empty();
   if (folder.index_.is_complete || (has_objects && incomplete == IncompleteExport::accepted))
     return folder;
-  return fail(
-      ErrorCode::invalid,
-      std::format(
-          "the export in {} is not complete; run `tripod export` again with that folder{}", path,
-          has_objects ? ". If the old cluster is gone, --incomplete imports what was saved" : ""));
+  return refuse(
+      {.override_flag = has_objects ? "incomplete" : "",
+       .remedies = {remedy::ready_to_run(protocol::Export{.paths = {path}}, "finish the export")
+                        .after("if the old cluster still runs")}},
+      "the export in {} is not complete", path);
 }
 
 Result<> ExportFolder::read_index() {
   const std::string path = path_of(export_index_file);
-  auto index = parse_export_index(TRY(read_regular_file(path)));
+  auto index = parse_export_index(TRY(read_regular_file(*storage_, path)));
   if (!index && index.error() == ErrorCode::unsupported) return wrap(path, index.error());
   if (!index) return damaged_export(path + ": " + index.error().message);
   index_ = std::move(*index);
@@ -93,7 +94,7 @@ Result<> ExportFolder::read_index() {
 Result<> ExportFolder::verify_index() const {
   constexpr std::size_t digits = 2 * Sha256::digest_bytes;
   const std::string path = path_of(export_checksums_file);
-  const Bytes text = TRY(read_required_file(path));
+  const Bytes text = TRY(read_required_file(*storage_, path));
   Checksums checksums;
   for (const std::string_view line : split(trim(text), '\n')) {
     if (line.find("  ") != digits) return damaged_export(path + " has a line without a checksum");
@@ -102,7 +103,7 @@ Result<> ExportFolder::verify_index() const {
     checksums.emplace(file, line.substr(0, digits));
   }
   const std::string index = path_of(export_index_file);
-  const std::string digest = to_hex(sha256(TRY(read_required_file(index))));
+  const std::string digest = to_hex(sha256(TRY(read_required_file(*storage_, index))));
   if (checksums[std::string(export_index_file)] != digest ||
       checksums[export_source_file] != index_.source_sha256)
     return damaged_export(std::format("{} does not match {}", index, export_checksums_file));
@@ -120,7 +121,7 @@ Result<std::vector<std::string>> ExportFolder::unlisted_archives() const {
 }
 
 Result<ExportContents> ExportFolder::read_objects(ExportEdits policy) const {
-  const Bytes source = TRY(read_required_file(path_of(export_source_file)));
+  const Bytes source = TRY(read_required_file(*storage_, path_of(export_source_file)));
   if (to_hex(sha256(source)) != index_.source_sha256)
     return damaged_export(path_of(export_source_file) + " does not match its checksum");
   std::set<std::string> unseen;
@@ -144,7 +145,7 @@ Result<ExportContents> ExportFolder::read_objects(ExportEdits policy) const {
     // The record's own checksum counts, so that an edit shows even after SHA256SUMS was made anew.
     const bool exists = unseen.erase(file) > 0;
     if (exists) {
-      Bytes text = TRY(read_regular_file(path_of(file)));
+      Bytes text = TRY(read_regular_file(*storage_, path_of(file)));
       if (to_hex(sha256(text)) == text_at(record, "sha256")) continue;
       edits.texts[path_of(file)] = std::move(text);
     }
@@ -154,7 +155,7 @@ Result<ExportContents> ExportFolder::read_objects(ExportEdits policy) const {
     contents.edits.push_back(printable(file) + (exists ? " was changed" : " is missing"));
   }
   for (const std::string& file : unseen) {
-    edits.texts[path_of(file)] = TRY(read_regular_file(path_of(file)));
+    edits.texts[path_of(file)] = TRY(read_regular_file(*storage_, path_of(file)));
     contents.edits.push_back(printable(file) + " is new");
   }
   if (contents.edits.empty()) return contents;
@@ -188,7 +189,7 @@ Result<ExportContents> ExportFolder::read_contents(ExportEdits edits) const {
     if (!claims.contains(each.claim))
       return fail(ErrorCode::invalid,
                   std::format("{} has the data of the claim {}, but no longer the claim; put its "
-                              "file back, and leave it out with --skip if you do not want it",
+                              "file back, and skip it if you do not want it",
                               path_, each.claim));
   }
   return contents;
@@ -198,7 +199,7 @@ Task<Result<ArchiveSummary>> ExportFolder::verify_archive(Context* context,
                                                           ExportedClaim claim) const {
   const std::string path = archive_path(claim.claim);
   auto found = co_await async::run_on(context->world.storage_lane,
-                                      [&path] { return inspect_archive(path); });
+                                      [&] { return inspect_archive(*storage_, path); });
   if (!found && found.error() == ErrorCode::not_found)
     co_return damaged_export(path + " is missing");
   if (!found && found.error() == ErrorCode::invalid)

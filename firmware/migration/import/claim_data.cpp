@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/claims/objects/create.h"
 #include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/migration/import/run.h"
 #include "firmware/migration/transfer/claim_transfer.h"
@@ -48,14 +49,14 @@ json::Value writer_pod(const Run& run, const ClaimImport& claim) {
 
 Task<Result<>> upload_through(Run* run, const ClaimImport* claim, TransferPod* pod) {
   const std::string name(kube::name_of(claim->object->saved));
-  const std::string path = objects::object_path(*claim->object);
   CO_TRY(co_await pod->start());
   const bool is_empty = CO_TRY(co_await is_claim_empty(pod, name));
-  const json::Value stored = CO_TRY(co_await run->api->update(path, [&](json::Value& object) {
-    if ((is_empty || claim->is_nested) &&
-        kube::annotation(object, kube::import_hold_key) == hold_new)
-      kube::set_annotation(object, kube::import_hold_key, hold_filling);
-  }));
+  const json::Value stored =
+      CO_TRY(co_await objects::modify_planned(run->client, claim->object, [&](json::Value& object) {
+        if ((is_empty || claim->is_nested) &&
+            kube::annotation(object, kube::import_hold_key) == hold_new)
+          kube::set_annotation(object, kube::import_hold_key, hold_filling);
+      }));
   if (kube::annotation(stored, kube::import_hold_key) != hold_filling)
     co_return refuse(
         "its volume {} has files already, which are left alone; --without-data {} starts its pods "
@@ -63,7 +64,7 @@ Task<Result<>> upload_through(Run* run, const ClaimImport* claim, TransferPod* p
         text_at(stored, "spec", "volumeName"), claim->key);
   CO_TRY(co_await upload_claim(pod, name, run->folder->archive_path(claim->key),
                                run->archives.at(claim->key)));
-  CO_TRY(co_await run->api->update(path, [&](json::Value& object) {
+  CO_TRY(co_await objects::modify_planned(run->client, claim->object, [&](json::Value& object) {
     json::erase(object, {"metadata", "annotations", kube::import_hold_key});
     kube::set_annotation(object, imported_annotation,
                          run->folder->index().find_claim(claim->key)->time);
@@ -94,7 +95,7 @@ Task<Result<>> check_claim_data(Run* run) {
 }
 
 Task<Result<>> try_transfer_image(Run* run) {
-  CO_TRY(co_await remove_transfer_pods(run->context, run->session, transfer_purpose));
+  CO_TRY(co_await remove_transfer_pods(run->context, run->client, transfer_purpose));
   std::map<std::string, bool> has_gnu_tar;  // by board
   for (const ClaimImport& claim : run->plan.claims) {
     if (claim.outcome != ClaimOutcome::filled) continue;
@@ -111,14 +112,13 @@ Task<Result<>> try_transfer_image(Run* run) {
       CO_TRY(removed);
       if (has_gnu_tar.empty() && !pod.tools().has_gnu_tar)
         run->context->warn(
-            std::format("the image has no GNU tar, so extended attributes, ACLs and exact times "
-                        "will not be copied; to keep them, press Ctrl-C and {}",
-                        transfer_image_remedy));
+            "the image has no GNU tar, so extended attributes, ACLs and exact times will not be "
+            "copied; to keep them, press Ctrl-C and name another image",
+            choose_other_image());
       has_gnu_tar[claim.board] = pod.tools().has_gnu_tar;
     }
     if (run->archives.at(claim.key).needs_gnu_tar && !has_gnu_tar[claim.board])
-      co_return refuse("the files of {} need GNU tar; name an image that has it by --image",
-                       claim.key);
+      co_return refuse(choose_other_image(), "the files of {} need GNU tar", claim.key);
   }
   co_return Result<>{};
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "firmware/admin/boards/lock.h"
-#include "firmware/admin/wait.h"
 #include "firmware/apps/model/workloads.h"
 #include "firmware/claims/objects/create.h"
 #include "firmware/migration/import/run.h"
@@ -50,9 +49,9 @@ Task<void> await_starting_boards(Context* context, Cluster* cluster) {
 }
 
 Task<Result<Target>> read_target(Run* run, const Cluster* cluster, const Selection* selection) {
-  objects::ObjectApi* api = run->api;
+  const kube::Client& client = run->client;
   Target target;
-  target.destination = CO_TRY(co_await api->read_destination(&selection->objects));
+  target.destination = CO_TRY(co_await objects::read_destination(client, &selection->objects));
   const Board* board = cluster->ready_board();
   CHECK(board != nullptr);
   const Profile profile = CO_TRY(co_await fetch_profile(run->context, *board));
@@ -62,18 +61,16 @@ Task<Result<Target>> read_target(Run* run, const Cluster* cluster, const Selecti
   const auto entries = CO_TRY(ini::parse(profile.settings, profile.settings_file));
   for (const ini::Entry& entry : entries)
     target.settings[entry.section + "." + entry.key] = entry.value;
-  const auto nodes = CO_TRY(co_await api->list("/api/v1/nodes"));
+  const auto nodes = CO_TRY(co_await objects::list_all(client, resources::nodes));
   for (const json::Value& node : nodes) add_node(target, node, *cluster);
-  target.classes = CO_TRY(co_await api->list("/apis/storage.k8s.io/v1/storageclasses"));
-  target.volumes = CO_TRY(co_await api->list("/api/v1/persistentvolumes"));
-  target.ingresses = CO_TRY(co_await api->list("/apis/networking.k8s.io/v1/ingresses"));
-  target.workloads = CO_TRY(co_await api->list("/api/v1/pods"));
+  target.classes = CO_TRY(co_await objects::list_all(client, resources::storage_classes));
+  target.volumes = CO_TRY(co_await objects::list_all(client, resources::volumes));
+  target.ingresses = CO_TRY(co_await objects::list_all(client, resources::ingresses));
+  target.workloads = CO_TRY(co_await objects::list_all(client, resources::pods));
   std::erase_if(target.workloads,
                 [](const json::Value& pod) { return !kube::label(pod, transfer_label).empty(); });
-  for (const kube::Resource& resource : apps::workload_resources) {
-    auto items = CO_TRY(co_await api->list(kube::path_of(resource, "", "", "")));
-    std::ranges::move(items, std::back_inserter(target.workloads));
-  }
+  auto workloads = CO_TRY(co_await objects::list_all(client, apps::workload_resources));
+  std::ranges::move(workloads, std::back_inserter(target.workloads));
   co_return target;
 }
 
@@ -83,15 +80,16 @@ Task<Result<>> plan_and_check(Run* run, const Cluster* cluster, const Source* so
   const Target target = CO_TRY(co_await read_target(run, cluster, &selection));
   Plan& plan = run->plan;
   plan = CO_TRY(make_plan(*source, std::move(selection), target, *run->request));
-  CO_TRY(co_await objects::try_objects(run->api, &target.destination, &plan.objects,
+  CO_TRY(co_await objects::try_objects(run->session.client(), &target.destination, &plan.objects,
                                        objects::NotedWarnings::all));
-  const auto quotas = CO_TRY(co_await run->api->list("/api/v1/resourcequotas"));
+  const auto quotas = CO_TRY(co_await list_objects(run->client, resources::resource_quotas));
   for (const json::Value& quota : quotas) {
     for (const std::string& limit :
          objects::exceeded_limits(quota, plan.objects, run->context->world.clock.wall_now()))
       plan.obstacles.push_back(std::format("in {}, {}", kube::namespace_of(quota), limit));
   }
-  const json::Value system = CO_TRY(co_await run->api->find("/api/v1/namespaces/kube-system"));
+  const json::Value system =
+      CO_TRY(co_await find_object(run->client, resources::namespaces, "", "kube-system"));
   if (kube::uid_of(system) == source->index.cluster_uid)
     plan.warnings.emplace_back(
         "this is the cluster that was exported; what you have deleted since comes back");
@@ -100,12 +98,13 @@ Task<Result<>> plan_and_check(Run* run, const Cluster* cluster, const Source* so
   const std::vector<std::string> obstacles = obstacles_of(plan);
   if (obstacles.empty()) co_return Result<>{};
   const auto example = std::ranges::find(plan.objects, Action::refuse, &PlannedObject::action);
-  co_return refuse(
-      "nothing was changed, because these objects cannot be imported:\n  {}\n"
-      "To leave an object out, add a flag such as --skip {}",
-      printable(join(obstacles, "\n  ")),
-      example != plan.objects.end() ? printable(objects::identity_of(example->saved))
-                                    : "pvc/NAMESPACE/NAME");
+  const std::string skipped = example != plan.objects.end()
+                                  ? printable(objects::identity_of(example->saved))
+                                  : "pvc/NAMESPACE/NAME";
+  co_return refuse({.remedies = {remedy::advice(
+                        "to leave an object out, add a flag such as --skip " + skipped)}},
+                   "nothing was changed, because these objects cannot be imported:\n  {}",
+                   printable(join(obstacles, "\n  ")));
 }
 
 bool changes_anything(const Plan& plan) {
@@ -128,31 +127,33 @@ Command plan_and_import(Run* run, const Cluster* cluster, const Source* source,
                         Selection selection) {
   CO_TRY(co_await plan_and_check(run, cluster, source, std::move(selection)));
   if (run->request->dry_run) co_return report(*run);
-  if (changes_anything(run->plan)) CO_TRY(co_await run->context->confirm_text(describe_plan(*run)));
+  if (changes_anything(run->plan))
+    CO_TRY(co_await run->context->confirm(describe_plan(run->plan, source->index)));
   run->context->console.catch_interruptions();
   const Result<> done = co_await import_and_wait(run);
   // The report says how to go on.
-  if (!done)
-    run->errors.push_back(done.error() == ErrorCode::cancelled ? "interrupted"
-                                                               : done.error().message);
-  co_return report(*run);
+  const bool is_interrupted = (co_await async::current_scope()).cancelled();
+  if (!done) run->errors.push_back(is_interrupted ? "interrupted" : done.error().message);
+  Output output = report(*run);
+  if (!done) output.remedies = details_of(done.error()).remedies;
+  co_return output;
 }
 
 /// Fails if the kubeconfig leads to the exported cluster.
 Task<Result<>> check_not_source(Context* context, const ExportIndex* index) {
   CO_TRY(context->log_in_to_api());
   const Session session = CO_TRY(context->server());
-  const auto system = co_await ask(session, "GET", "/api/v1/namespaces/kube-system", nullptr);
-  constexpr std::string_view remedy =
-      "name the new cluster's admin.conf by --kubeconfig or KUBECONFIG";
+  const auto system = co_await session.client().get(resources::namespaces, "", "kube-system");
+  constexpr std::string_view advice = "name the new cluster's admin.conf";
   if (system && kube::uid_of(*system) == index->cluster_uid)
-    co_return refuse("{} is a kubeconfig of the cluster that was exported; {}", session.file,
-                     remedy);
+    co_return refuse({.field = "kubeconfig"},
+                     "{} is a kubeconfig of the cluster that was exported; {}", session.file,
+                     advice);
   if (!system && session.url == index->server)
     co_return refuse(
-        "{} names {}, the server that was exported; {}. If the new cluster has the same address, "
-        "see `tripod status`",
-        session.file, session.url, remedy);
+        {.field = "kubeconfig",
+         .remedies = {remedy::show_status().after("if the new cluster has the same address")}},
+        "{} names {}, the server that was exported; {}", session.file, session.url, advice);
   co_return Result<>{};
 }
 
@@ -171,13 +172,14 @@ Task<Result<Cluster>> find_target(Context* context, const protocol::Import* requ
 }  // namespace importing
 
 Command import_cluster(Context* context, protocol::Import request) {
-  if (request.image == "") co_return refuse("--image: expected the name of an image");
+  if (request.image == "") co_return refuse({.field = "image"}, "expected the name of an image");
   const ExportFolder folder = CO_TRY(ExportFolder::open_for_import(
       context->world.storage, request.folder,
       request.incomplete ? IncompleteExport::accepted : IncompleteExport::refused));
   if (!folder.is_private())
-    context->warn(std::format("{0} holds Secrets, and other users can read it; run: chmod 700 {0}",
-                              request.folder));
+    context->warn(request.folder + " holds Secrets, and other users can read it",
+                  {.remedies = {remedy::external("chmod 700 " + request.folder,
+                                                 "close the folder to other users")}});
   ExportContents contents = CO_TRY(
       folder.read_contents(request.accept_edits ? ExportEdits::accepted : ExportEdits::refused));
   for (const std::string& edit : contents.edits) context->progress(printable(edit));
@@ -185,13 +187,11 @@ Command import_cluster(Context* context, protocol::Import request) {
                                  std::move(contents.edited)};
   importing::Selection selection = CO_TRY(importing::select_objects(source, request));
   Cluster cluster = CO_TRY(co_await importing::find_target(context, &request, &source.index));
+  if (request.dry_run) context->confirmed_id.clear();
   co_await importing::await_starting_boards(context, &cluster);
   const Session session = CO_TRY(cluster.api(*context));
-  objects::ObjectApi api(*context, session);
-  importing::Run run{context, &request, &folder, session, &api};
-  auto output = co_await importing::plan_and_import(&run, &cluster, &source, std::move(selection));
-  co_await api.close();
-  co_return output;
+  importing::Run run{context, &request, &folder, session, session.client(Retry::until_timeout)};
+  co_return co_await importing::plan_and_import(&run, &cluster, &source, std::move(selection));
 }
 
 }  // namespace tripod::operations

@@ -119,7 +119,8 @@ Task<Result<>> check_addresses(Run* run) {
     if ((!object.is_wanted() && object.action != Action::keep) ||
         (!is_ingress && !has_balancer_address(object.saved)))
       continue;
-    const json::Value stored = CO_TRY(co_await run->api->find(objects::object_path(object)));
+    const json::Value stored =
+        CO_TRY(co_await objects::find_stored(run->client, object.kind, &object.saved));
     if (has_balancer_address(stored)) continue;
     if (is_ingress) {
       ingresses.push_back(objects::identity_of(object.saved));
@@ -129,7 +130,7 @@ Task<Result<>> check_addresses(Run* run) {
     }
   }
   if (ingresses.empty()) co_return Result<>{};
-  const auto classes = CO_TRY(co_await run->api->list("/apis/networking.k8s.io/v1/ingressclasses"));
+  const auto classes = CO_TRY(co_await list_objects(run->client, resources::ingress_classes));
   run->plan.warnings.push_back(std::format(
       "no ingress controller has given an address to {} yet; {}", join(ingresses, ", "),
       classes.empty() ? "`tripod config set ingress.controller=traefik` starts the built-in one"
@@ -142,18 +143,17 @@ Task<Result<>> check_addresses(Run* run) {
 
 Task<Result<>> await_workloads(Run* run) {
   os::Clock& clock = run->context->world.clock;
-  const MonotonicTime deadline = clock.now() + run->context->timeout;
   MonotonicTime next_report = clock.now();
   MonotonicTime last_unready = clock.now();
   run->workloads = ready_in_source(run->plan);
-  while (true) {
-    const bool is_last = clock.now() > deadline;
-    const auto pods = CO_TRY(co_await run->api->list("/api/v1/pods"));
+  for (Wait wait(*run->context);;) {
+    const bool is_last = wait.is_over();
+    const auto pods = CO_TRY(co_await objects::list_all(run->client, resources::pods));
     std::vector<json::Value> events;
-    if (is_last) events = CO_TRY(co_await run->api->list("/api/v1/events"));
+    if (is_last) events = CO_TRY(co_await objects::list_all(run->client, resources::events));
     for (WorkloadState& state : run->workloads) {
-      const json::Value workload =
-          CO_TRY(co_await run->api->find(objects::object_path(*state.object)));
+      const json::Value workload = CO_TRY(
+          co_await objects::find_stored(run->client, state.object->kind, &state.object->saved));
       state.is_ready = has_enough_pods(state, workload, pods);
       state.reason = state.is_ready ? "" : reason_of(workload, pods, events);
     }
@@ -169,7 +169,7 @@ Task<Result<>> await_workloads(Run* run) {
                       std::ranges::count(run->workloads, false, &WorkloadState::is_ready),
                       run->workloads.size(), objects::identity_of(first->object->saved)));
     }
-    CO_TRY(co_await run->context->pause());
+    CO_TRY(co_await wait.next());
   }
 }
 

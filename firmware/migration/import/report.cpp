@@ -156,21 +156,33 @@ json::Array object_rows(const Run& run) {
 
 }  // namespace
 
-std::string describe_plan(const Run& run) {
-  const Plan& plan = run.plan;
-  const ExportIndex& index = run.folder->index();
-  std::string text = std::format("This imports what {} had at {}.\n", index.server, index.time) +
-                     list_counts(plan) + list_boards(plan) + list_claims(plan) +
-                     list_left_out(plan) + list_notes(plan);
+operations::Plan describe_plan(const Plan& plan, const ExportIndex& index) {
+  const std::string action =
+      std::format("This imports what {} had at {}.\n", index.server, index.time) +
+      list_counts(plan) + list_boards(plan) + list_claims(plan) + list_left_out(plan);
+  operations::Plan shown{.action = printable(trim(action))};
+  for (const ClaimImport& claim : plan.claims) {
+    if (claim.outcome != ClaimOutcome::filled || !claim.is_refilled) continue;
+    shown.losses.push_back(
+        {.kind = LossKind::claim_data,
+         .subject = claim.key,
+         .board = claim.board,
+         .text = printable(std::format(
+             "the files that an interrupted import has put into {}, which are unpacked again",
+             claim.key))});
+  }
+  const auto add_note = [&](const std::string& text) {
+    if (!text.empty()) shown.notes.push_back(printable(trim(text)));
+  };
+  add_note(list_notes(plan));
   for (const ExportOmission& omission : index.not_saved) {
     if (omission.claim.empty())
-      text += std::format("warning: the folder lacks {}: {}\n", omission.what, omission.reason);
+      add_note(std::format("warning: the folder lacks {}: {}", omission.what, omission.reason));
   }
   if (!plan.settings_command.empty())
-    text += std::format(
-        "These settings replace parts of the old cluster. Set them before the import:\n  {}\n",
-        plan.settings_command);
-  return printable(trim(text));
+    add_note("These settings replace parts of the old cluster. Set them before the import:\n  " +
+             plan.settings_command);
+  return shown;
 }
 
 Output report(const Run& run) {
@@ -202,11 +214,15 @@ Output report(const Run& run) {
                       {"settingsCommand", run.plan.settings_command},
                       {"warnings", json::write_fields(run.plan.warnings)},
                       {"errors", json::write_fields(run.errors)}};
+  if (is_dry) {
+    const operations::Plan shown = describe_plan(run.plan, run.folder->index());
+    result["plan"] = json::write_fields(shown);
+    return {shown.text() + "\nNothing was changed.\n", std::move(result)};
+  }
   const bool is_well =
       run.errors.empty() && std::ranges::all_of(run.workloads, &WorkloadState::is_ready);
-  return {is_dry ? describe_plan(run) + "\nNothing was changed.\n"
-                 : printable(describe_result(run) + list_next_steps(run.plan)),
-          std::move(result), is_well ? 0 : 1};
+  return {printable(describe_result(run) + list_next_steps(run.plan)), std::move(result),
+          is_well ? 0 : 1};
 }
 
 }  // namespace tripod::operations::importing

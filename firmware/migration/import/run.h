@@ -2,7 +2,7 @@
 // One run of an import, and its steps. Each can be repeated after an interruption.
 // Loop thread only.
 
-#include "firmware/claims/objects/object_api.h"
+#include "firmware/claims/objects/discovery.h"
 #include "firmware/migration/folder/export_folder.h"
 #include "firmware/migration/import/plan/plan.h"
 
@@ -20,7 +20,7 @@ struct Run {
   const protocol::Import* request;
   const ExportFolder* folder;
   Session session;
-  objects::ObjectApi* api;
+  kube::Client client;  // it repeats its calls
   Plan plan = {};
   std::map<std::string, ArchiveSummary> archives = {};  // that are verified, by claim
   std::vector<std::string> errors = {};
@@ -39,7 +39,8 @@ Task<Result<>> carry_out(Run* run);
 /// Fills in `workloads` with those that were ready in the source. Waits for at most the timeout.
 Task<Result<>> await_workloads(Run* run);
 
-std::string describe_plan(const Run& run);
+/// What the dry run and the question show. Pure.
+operations::Plan describe_plan(const Plan& plan, const ExportIndex& index);
 Output report(const Run& run);
 
 }  // namespace tripod::operations::importing

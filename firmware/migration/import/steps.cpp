@@ -7,7 +7,6 @@
 #include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/migration/import/plan/workloads.h"
 #include "firmware/migration/import/run.h"
-#include "platform/async/sync.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
@@ -27,7 +26,7 @@ bool is_verdict(const Error& error) {
 class Steps {
  public:
   explicit Steps(Run* run)
-      : run_(run), api_(run->api), plan_(run->plan), clock_(run->context->world.clock) {
+      : run_(run), client_(run->client), plan_(run->plan), kinds_(run->client) {
     for (const PlannedObject& object : plan_.objects) {
       if (!object.is_wanted()) continue;
       pending_.insert(&object);
@@ -37,6 +36,10 @@ class Steps {
 
   Task<Result<>> run() {
     CO_TRY(co_await prepare_cluster());
+    if (std::ranges::any_of(plan_.phases[Phase::definitions], has_lower_pod_security))
+      run_->context->begin_work("pod security",
+                                {"the new namespaces enforce their Pod Security levels only when "
+                                 "an import has filled the claims"});
     CO_TRY(co_await create_all(Phase::definitions));
     CO_TRY(
         co_await set_pod_security(&PlannedObject::object));  // an earlier run may have set another
@@ -48,6 +51,7 @@ class Steps {
     }
     CHECK(std::ranges::all_of(plan_.claims, &ClaimImport::is_done));
     CO_TRY(co_await set_pod_security(&PlannedObject::saved));
+    run_->context->end_work("pod security");
     run_->context->progress("creating the custom objects and the workloads");
     for (const Phase phase :
          {Phase::extensions, Phase::injector_servers, Phase::owned_workloads, Phase::workloads}) {
@@ -64,36 +68,44 @@ class Steps {
   }
 
  private:
-  MonotonicTime new_deadline() const { return clock_.now() + run_->context->timeout; }
+  Wait new_wait() const { return {*run_->context, run_->context->timeout, step_poll_interval}; }
+
+  static bool has_lower_pod_security(const PlannedObject* object) {
+    return kube::label(object->object, enforce_label) != kube::label(object->saved, enforce_label);
+  }
 
   Task<Result<>> prepare_cluster() {
     run_->context->progress("creating the namespaces, definitions and configuration");
     for (const auto& board : plan_.board_labels) {
-      CO_TRY(co_await api_->update("/api/v1/nodes/" + board.first, [&](json::Value& node) {
+      const auto add_labels = [&](json::Value& node) {
         for (const auto& [key, value] : board.second) kube::set_label(node, key, value);
-      }));
+        return Result<>();
+      };
+      CO_TRY(co_await modify_object(client_, resources::nodes, "", board.first, add_labels));
     }
     for (const std::string& name : plan_.placeholders) {
       const PlannedObject* definition = plan_.find(definition_kind, name);
-      CO_TRY(co_await api_->update(
-          objects::as_unfinished(objects::object_path(*definition)),
+      CO_TRY(co_await objects::modify_planned(
+          objects::as_unfinished(client_), definition,
           [&](json::Value& stored) { json::merge_over(stored, definition->object); }));
     }
     if (plan_.ingress_address.empty()) co_return Result<>{};
-    CO_TRY(co_await api_->update(
-        "/api/v1/namespaces/ingress/services/traefik/status", [&](json::Value& service) {
-          json::set(service, {"status"}, load_balancer_status(plan_.ingress_address));
-        }));
+    const auto set_address = [&](json::Value& service) {
+      json::set(service, {"status"}, load_balancer_status(plan_.ingress_address));
+      return Result<>();
+    };
+    CO_TRY(co_await modify_object(client_, resources::services, "ingress", "traefik", set_address,
+                                  "status"));
     co_return Result<>{};
   }
 
   Task<Result<>> create(PlannedObject* object) {
-    auto stored = co_await objects::create_object(api_, object);
+    auto stored = co_await objects::create_object(client_, object);
     // A status may be older than its schema. A Job stays suspended without it.
     if (!stored && is_verdict(stored.error()) && !object->status.is_null()) {
       const std::string why = stored.error().message;
       object->status = nullptr;
-      stored = co_await objects::create_object(api_, object);
+      stored = co_await objects::create_object(client_, object);
       if (stored) object->notes.push_back("it has lost its status: " + why);
     }
     if (!stored) co_return wrap(objects::identity_of(object->saved), stored.error());
@@ -117,18 +129,16 @@ class Steps {
   }
 
   Task<Result<>> await_definitions() {
-    const MonotonicTime deadline = new_deadline();
+    Wait wait = new_wait();
     for (const PlannedObject& object : plan_.objects) {
       while (object.is_wanted() && object.kind.is_planned) {
         // Discovery lists a kind once its definition is established.
-        const auto served = CO_TRY(co_await api_->find_kind(object.saved));
+        objects::ServedKinds kinds(client_);
+        const auto served = CO_TRY(co_await kinds.find(object.saved));
         if (served) break;
-        if (clock_.now() > deadline)
-          co_return refuse("{} is not served; see `kubectl describe crd {}.{}`",
-                           objects::versioned_kind(object.saved), object.kind.resource,
-                           kube::kind_of(object.saved).group);
-        CO_TRY(co_await async::sleep_for(clock_, step_poll_interval));
-        api_->forget_kinds();
+        CO_TRY(co_await wait.or_fail(refuse(
+            "{} is not served; see the conditions of the definition {}",
+            objects::versioned_kind(object.saved), object.kind.resource().group_resource())));
       }
     }
     co_return Result<>{};
@@ -137,16 +147,21 @@ class Steps {
   Task<Result<>> provide(ClaimImport* claim) {
     PlannedObject* object = claim->object;
     if (object->is_wanted()) {
-      CO_TRY(co_await objects::create_object(api_, object));
+      CO_TRY(co_await objects::create_object(client_, object));
       if (!object->is_wanted())
         co_return refuse("something else has created it meanwhile, so it has not got its files");
       pending_.erase(object);
     }
     if (claim->outcome == ClaimOutcome::filled) {
+      run_->context->begin_work(
+          "claim", {printable(std::format("the claim {} is held, so no pod starts with it until an "
+                                          "import has given it its files",
+                                          claim->key))});
       CO_TRY(co_await renew_lock(run_->context));
       CO_TRY(co_await fill_claim(run_, claim));
+      run_->context->end_work("claim");
     } else if (object->action == Action::finish) {
-      CO_TRY(co_await api_->update(objects::object_path(*object), [](json::Value& stored) {
+      CO_TRY(co_await objects::modify_planned(client_, object, [](json::Value& stored) {
         json::erase(stored, {"metadata", "annotations", kube::import_hold_key});
       }));
     }
@@ -159,8 +174,8 @@ class Steps {
     for (const PlannedObject* object : plan_.phases[Phase::definitions]) {
       const std::string_view level = kube::label(object->*form, enforce_label);
       if (level.empty() || !object->is_wanted()) continue;
-      CO_TRY(co_await api_->update(
-          objects::as_unfinished(objects::object_path(*object)),
+      CO_TRY(co_await objects::modify_planned(
+          objects::as_unfinished(client_), object,
           [&](json::Value& stored) { kube::set_label(stored, enforce_label, level); }));
     }
     co_return Result<>{};
@@ -168,8 +183,8 @@ class Steps {
 
   Task<Result<bool>> has_endpoint(std::string service, Endpoint wanted) {
     const std::size_t slash = service.find('/');
-    const auto slices = CO_TRY(co_await api_->list(
-        objects::object_path({"discovery.k8s.io/v1", "endpointslices"}, service.substr(0, slash))));
+    const auto slices = CO_TRY(
+        co_await list_objects(client_, resources::endpoint_slices, service.substr(0, slash)));
     for (const json::Value& slice : slices) {
       if (kube::label(slice, "kubernetes.io/service-name") != service.substr(slash + 1)) continue;
       for (const json::Value& endpoint : json::items_of(slice, "endpoints")) {
@@ -181,16 +196,15 @@ class Steps {
   }
 
   /// False if the server of a webhook for pods has no such endpoint by then.
-  Task<Result<bool>> await_servers(const PlannedObject* object, Endpoint wanted,
-                                   MonotonicTime deadline) {
+  Task<Result<bool>> await_servers(const PlannedObject* object, Endpoint wanted, Wait* wait) {
     if (object->action != Action::create) co_return true;
     for (const std::string& service : pod_webhook_services(object->saved)) {
-      for (bool first = true;; first = false) {
+      while (true) {
         const bool is_there = CO_TRY(co_await has_endpoint(service, wanted));
         if (is_there) break;
-        if (clock_.now() > deadline) co_return false;
-        if (first) run_->context->progress("waiting for the webhook server " + printable(service));
-        CO_TRY(co_await async::sleep_for(clock_, step_poll_interval));
+        if (wait->is_over()) co_return false;
+        wait->report("waiting for the webhook server " + printable(service));
+        CO_TRY(co_await wait->next());
       }
     }
     co_return true;
@@ -198,9 +212,9 @@ class Steps {
 
   /// A server that does not get ready may need the other workloads, or its own configuration.
   Task<Result<>> create_injectors() {
-    const MonotonicTime deadline = new_deadline();
+    Wait wait = new_wait();
     for (PlannedObject* object : plan_.phases[Phase::injectors]) {
-      const bool is_served = CO_TRY(co_await await_servers(object, Endpoint::ready, deadline));
+      const bool is_served = CO_TRY(co_await await_servers(object, Endpoint::ready, &wait));
       if (is_served) {
         CO_TRY(co_await create(object));
         continue;
@@ -214,11 +228,11 @@ class Steps {
 
   /// These depend on pods, and one that fails must not keep the others away.
   Task<Result<>> create_late(Phase phase) {
-    const MonotonicTime deadline = new_deadline();
+    Wait wait = new_wait();
     std::set<std::string> unanswered;  // kinds whose webhook is down
     for (PlannedObject* object : plan_.phases[phase]) {
       if (unanswered.contains(objects::kind_name(object->saved))) continue;
-      const bool has_server = CO_TRY(co_await await_servers(object, Endpoint::any, deadline));
+      const bool has_server = CO_TRY(co_await await_servers(object, Endpoint::any, &wait));
       if (!has_server) {
         run_->errors.push_back(
             objects::identity_of(object->saved) +
@@ -257,7 +271,7 @@ class Steps {
   Task<Result<>> finish_created(Phase phase) {
     for (PlannedObject& object : plan_.objects) {
       if (!can_finish(object, phase)) continue;
-      const Result<> finished = co_await objects::finish_object(api_, &object);
+      const Result<> finished = co_await objects::finish_object(client_, &kinds_, &object);
       if (finished) continue;
       if (finished.error() != ErrorCode::not_found)
         co_return wrap(objects::identity_of(object.saved), finished.error());
@@ -268,10 +282,10 @@ class Steps {
   }
 
   Run* run_;
-  objects::ObjectApi* api_;
+  kube::Client& client_;
   Plan& plan_;
-  os::Clock& clock_;
-  std::set<const PlannedObject*> pending_;                   // not created yet
+  objects::ServedKinds kinds_;              // asked only when all definitions are served
+  std::set<const PlannedObject*> pending_;  // not created yet
   std::map<std::string_view, const PlannedObject*> by_uid_;  // as they were saved
 };
 

@@ -4,7 +4,6 @@
 #include <format>
 
 #include "platform/base/text.h"
-#include "platform/linux/files/file_reader.h"
 
 namespace tripod::operations {
 namespace {
@@ -107,8 +106,8 @@ Result<> ArchiveInspector::on_hole(std::uint64_t /*bytes*/) {
   return {};
 }
 
-Result<ArchiveSummary> inspect_archive(const std::string& path) {
-  const auto file = TRY(linux_os::open_file(path));
+Result<ArchiveSummary> inspect_archive(os::Storage& storage, const std::string& path) {
+  const auto file = TRY(storage.open_file(path));
   ArchiveInspector inspector;
   while (true) {
     const Bytes piece = TRY(file->read(inspected_piece_bytes));

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "platform/base/result.h"
+#include "platform/os/storage.h"
 
 namespace tripod::operations {
 
@@ -22,6 +22,6 @@ struct ArchiveSummary {
 
 /// Reads the whole file, and blocks meanwhile. Fails with `invalid` if it is truncated, is no tar
 /// archive, has a device, or could write outside the folder into which it is unpacked.
-Result<ArchiveSummary> inspect_archive(const std::string& path);
+Result<ArchiveSummary> inspect_archive(os::Storage& storage, const std::string& path);
 
 }  // namespace tripod::operations

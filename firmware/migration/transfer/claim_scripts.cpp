@@ -94,8 +94,7 @@ if [ -n "$missing" ]; then echo "its image lacks$missing" >&2; exit 1; fi
 
 Result<TransferTools> read_tool_probe(const ExecResult& probe) {
   if (probe.exit_code != 0)
-    return fail(ErrorCode::unsupported,
-                std::format("{}; {}", trim(probe.errors), transfer_image_remedy));
+    return explain(choose_other_image(), {ErrorCode::unsupported, std::string(trim(probe.errors))});
   const std::vector<std::string_view> found = split(probe.output, '\n');
   return TransferTools{.has_gnu_tar = std::ranges::contains(found, std::string_view("gnu-tar")),
                        .has_cksum = std::ranges::contains(found, std::string_view("cksum")),

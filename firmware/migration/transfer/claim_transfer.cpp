@@ -9,7 +9,6 @@
 #include "firmware/migration/transfer/progress.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
-#include "platform/linux/files/file_reader.h"
 
 namespace tripod::operations {
 namespace {
@@ -129,12 +128,12 @@ class MountedClaim {
 
   Task<Result<>> upload(std::string path, ArchiveSummary archive) {
     if (archive.needs_gnu_tar && !pod_.tools().has_gnu_tar) {
-      co_return fail(ErrorCode::unsupported,
-                     std::format("the archive has sparse files, files of 8 GiB or large user ids, "
-                                 "which the image's tar cannot unpack; {}",
-                                 transfer_image_remedy));
+      co_return explain(choose_other_image(),
+                        {ErrorCode::unsupported,
+                         "the archive has sparse files, files of 8 GiB or large user ids, which "
+                         "the image's tar cannot unpack"});
     }
-    const auto file = CO_TRY(linux_os::open_file(path));
+    const auto file = CO_TRY(context_.world.storage.open_file(path));
     if (file->size_bytes() != archive.size_bytes)
       co_return fail(ErrorCode::corrupt, path + " has changed since it was verified");
     CO_TRY(co_await pod_.remove_other_writers(claim_));
@@ -164,9 +163,9 @@ class MountedClaim {
   Result<> check_stall(Duration stalled, Duration allowance) {
     const auto seconds = stalled / std::chrono::seconds(1);
     if (stalled > context_.timeout + allowance) {
-      return fail(
-          ErrorCode::timeout,
-          std::format("no data has moved for {} s; check the volume, or raise --timeout", seconds));
+      return fail(ErrorCode::timeout,
+                  std::format("no data has moved for {} s; check the volume, or raise the timeout",
+                              seconds));
     }
     const MonotonicTime now = context_.world.clock.now();
     if (stalled >= stall_report_interval && now >= next_stall_report_) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "firmware/migration/transfer/claim_scripts.h"
-#include "platform/linux/files/file_reader.h"
 #include "platform/linux/files/resume_file.h"
 #include "platform/linux/files/uncached_file.h"
 
@@ -24,7 +23,7 @@ PartialArchive::PartialArchive(os::World world, std::string path)
 
 Task<Result<>> PartialArchive::inspect_existing() {
   const async::ScopeCore& scope = co_await async::current_scope();
-  const auto file = CO_TRY(linux_os::open_file(path_));
+  const auto file = CO_TRY(world_.storage.open_file(path_));
   std::uint64_t left = file->size_bytes() / resume_block_bytes * resume_block_bytes;
   while (left > 0) {
     if (scope.cancelled()) co_return fail(ErrorCode::cancelled, "cancelled");

@@ -141,7 +141,7 @@ TransferPodState transfer_pod_state(const json::Value& pod) {
     if (const json::Value* end = json::find(container, "state", "terminated")) {
       const auto code = json::get_int(*end, "exitCode");
       if (code >= 126 && code <= 128)  // The shell or the runtime could not start a program.
-        return {ended, std::format("{}; {}", reason_with_message(*end), transfer_image_remedy)};
+        return {ended, reason_with_message(*end), true};
       if (code == 0) return {ended, "it was stopped, or no keepalive reached it for a minute"};
       return {ended, reason_with_message(*end)};
     }

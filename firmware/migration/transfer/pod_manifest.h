@@ -10,8 +10,7 @@
 namespace tripod::operations {
 
 inline constexpr std::string_view default_transfer_image = "docker.io/library/debian:13-slim";
-inline constexpr std::string_view transfer_image_remedy =
-    "use --image to name one that has sh, GNU tar, find and coreutils";
+
 /// Every transfer pod has this label. Its value is the pod's purpose.
 inline constexpr std::string_view transfer_label = "tripod.dev/transfer";
 inline constexpr std::string_view transfer_container = "transfer";
@@ -46,7 +45,8 @@ void add_resources_for_quotas(json::Value& pod, const std::vector<json::Value>& 
 struct TransferPodState {
   enum class Phase : std::uint8_t { starting, image_failed, running, ended };
   Phase phase = Phase::starting;
-  std::string reason = {};  // why it does not run; empty if its status does not say
+  std::string reason = {};   // why it does not run; empty if its status does not say
+  bool lacks_tools = false;  // its image could not start a program
 };
 TransferPodState transfer_pod_state(const json::Value& pod);
 

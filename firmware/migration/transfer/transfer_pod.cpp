@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/kube/client/resource.h"
+#include "firmware/claims/objects/discovery.h"
 #include "firmware/kube/object.h"
 #include "firmware/migration/transfer/claim_scripts.h"
 #include "platform/async/sync.h"
@@ -13,104 +13,95 @@ namespace tripod::operations {
 namespace {
 
 constexpr std::chrono::seconds transfer_keepalive_interval{10};
+constexpr Duration pod_poll_interval = Milliseconds(200);  // an application may be stopped
 constexpr std::chrono::seconds pod_report_interval{10};
 constexpr std::chrono::seconds image_failure_timeout{20};  // the kubelet tries again after 10 s
 constexpr std::chrono::seconds pod_removal_timeout{90};
 constexpr std::chrono::seconds tool_probe_timeout{15};
 
-std::string path_of_pods(std::string_view name_space, std::string_view name = {}) {
-  return kube::path_of(kube::resources::pods, name_space, name, "");
-}
-
-std::string path_of_pod(const json::Value& pod) {
-  return path_of_pods(kube::namespace_of(pod), kube::name_of(pod));
+Task<Result<json::Value>> find_pod(kube::Client client, const json::Value& pod) {
+  return find_object(std::move(client), resources::pods, std::string(kube::namespace_of(pod)),
+                     std::string(kube::name_of(pod)));
 }
 
 std::string transfer_pod_title(const json::Value& pod) {
   return "the transfer pod " + kube::key_of(pod);
 }
 
-/// Polls often at first, because the application may be stopped meanwhile.
-Task<Result<>> pause_between_polls(const Context* context, Duration waited) {
-  return async::sleep_for(
-      context->world.clock,
-      std::clamp<Duration>(waited / 20, std::chrono::milliseconds(40), std::chrono::seconds(1)));
+std::unexpected<Error> pod_ended(const std::string& what, const TransferPodState& state) {
+  return explain(state.lacks_tools ? choose_other_image() : ErrorDetails(),
+                 {ErrorCode::closed, what + ": " + state.reason});
 }
 
 /// The deletion is graceful, so the pod's processes have ended when it is gone.
-Task<Result<>> delete_pod_and_wait(const Context* context, objects::ObjectApi* api,
-                                   json::Value pod) {
-  const json::Value options =
-      json::Object{{"preconditions", json::Object{{"uid", kube::uid_of(pod)}}}};
-  const auto deleted = co_await api->send("DELETE " + path_of_pod(pod), options);
-  if (!deleted && deleted.error() != ErrorCode::not_found && deleted.error() != ErrorCode::conflict)
+Task<Result<>> delete_pod_and_wait(const Context* context, kube::Client client, json::Value pod) {
+  if (const Result<> deleted = co_await delete_pod(client, pod); !deleted)
     co_return wrap("deleting " + transfer_pod_title(pod), deleted.error());
-  const MonotonicTime begun = context->world.clock.now();
-  while (true) {
-    const json::Value found = CO_TRY(co_await api->find(path_of_pod(pod)));
+  for (Wait wait(*context, context->timeout, pod_poll_interval);;) {
+    const json::Value found = CO_TRY(co_await find_pod(client, pod));
     if (kube::uid_of(found) != kube::uid_of(pod)) co_return Result<>{};
-    const Duration waited = context->world.clock.now() - begun;
-    if (waited > context->timeout) {
-      co_return fail(ErrorCode::timeout,
-                     std::format("{} does not end; check that its node {} is up",
-                                 transfer_pod_title(pod), text_at(found, "spec", "nodeName")));
-    }
-    CO_TRY(co_await pause_between_polls(context, waited));
+    CO_TRY(co_await wait.or_fail(
+        fail(ErrorCode::timeout,
+             std::format("{} does not end; check that its node {} is up", transfer_pod_title(pod),
+                         text_at(found, "spec", "nodeName")))));
   }
-}
-
-/// Lists the pods at `path`, which has a query, and removes the chosen ones.
-Task<Result<>> delete_chosen_pods(const Context* context, objects::ObjectApi* api, std::string path,
-                                  std::function<bool(const json::Value&)> is_chosen) {
-  const json::Value pods = CO_TRY(co_await api->send("GET " + path));
-  for (const json::Value& pod : json::items_of(pods, "items")) {
-    if (is_chosen(pod)) CO_TRY(co_await delete_pod_and_wait(context, api, pod));
-  }
-  co_return Result<>{};
-}
-
-std::string path_of_transfer_pods(std::string_view name_space) {
-  return path_of_pods(name_space) + "?labelSelector=" + http::percent_encode(transfer_label);
 }
 
 }  // namespace
+
+ErrorDetails choose_other_image() {
+  return {.remedies = {remedy::advice(
+              "use --image to name an image that has sh, GNU tar, find and coreutils")}};
+}
+
+Task<Result<>> delete_pod(kube::Client client, json::Value pod, kube::DeleteOptions options) {
+  options.uid = kube::uid_of(pod);
+  const auto answer = co_await client.remove(resources::pods, std::string(kube::namespace_of(pod)),
+                                             std::string(kube::name_of(pod)), options);
+  if (answer || answer.error().is_not_found() || answer.error().is_conflict()) co_return Result<>{};
+  co_return std::unexpected(answer.error());
+}
+
+Task<Result<json::Array>> list_transfer_pods(kube::Client client, std::string ns,
+                                             std::string purpose) {
+  kube::ListOptions options;
+  options.label_selector = std::format("{}={}", transfer_label, purpose);
+  return list_objects(std::move(client), resources::pods, std::move(ns), std::move(options));
+}
 
 TransferPod::TransferPod(const Context& context, Session session, json::Value manifest)
     : context_(context),
       session_(std::move(session)),
       manifest_(std::move(manifest)),
-      api_(context, session_),
+      client_(session_.client(Retry::until_timeout)),
       keepalives_(context.world.executor) {
   CHECK(!kube::name_of(manifest_).empty() && !kube::label(manifest_, transfer_label).empty());
 }
 
 /// The pod first goes without resources, so that a LimitRange can give it its defaults.
-Task<Result<json::Value>> TransferPod::submit(std::string query) {
+Task<Result<json::Value>> TransferPod::submit(kube::Client client) {
   const std::string name_space(kube::namespace_of(manifest_));
-  const std::string request = "POST " + path_of_pods(name_space) + query;
-  auto created = co_await api_.send(request, manifest_);
+  Result<json::Value> created = co_await client.create(resources::pods, name_space, manifest_);
   if (created || created.error() != ErrorCode::denied) co_return created;
-  const auto quotas =
-      co_await api_.list(kube::path_of(kube::resources::resource_quotas, name_space, "", ""));
+  const auto quotas = co_await objects::list_all(client, resources::resource_quotas, name_space);
   if (quotas && !quotas->empty()) {
     add_resources_for_quotas(manifest_, *quotas);
-    created = co_await api_.send(request, manifest_);
+    created = co_await client.create(resources::pods, name_space, manifest_);
     if (created) co_return created;
   }
   constexpr std::string_view level = "pod-security.kubernetes.io/enforce";
-  const auto space =
-      co_await api_.find(kube::path_of(kube::resources::namespaces, "", name_space, ""));
+  const auto space = co_await client.get(resources::namespaces, "", name_space);
   if (space && kube::label(*space, level) == "restricted") {
     created.error().message += std::format(
-        "; tar must run as root, so allow that for the time of the copy: kubectl label --overwrite "
-        "namespace {} {}=baseline",
+        "; tar must run as root, so give the namespace {} the label {}=baseline for the time of "
+        "the copy",
         name_space, level);
   }
   co_return created;
 }
 
 Task<Result<>> TransferPod::check_admission() {
-  const auto tried = co_await submit("?dryRun=All");
+  const auto tried = co_await submit(client_.with({.dry_run = true, .field_validation = "Warn"}));
   // The name is checked after admission.
   if (tried || tried.error() == ErrorCode::conflict) co_return Result<>{};
   co_return wrap("the cluster refuses " + transfer_pod_title(manifest_), tried.error());
@@ -121,7 +112,7 @@ Task<Result<>> TransferPod::create() {
   // The name is also taken if the request was repeated because its answer was lost.
   for (int attempts_left = 3;; --attempts_left) {
     CO_TRY(co_await delete_by_name({}));
-    auto created = co_await submit("");
+    auto created = co_await submit(client_);
     if (created) {
       object_ = std::move(*created);
       co_return Result<>{};
@@ -133,15 +124,15 @@ Task<Result<>> TransferPod::create() {
 
 /// With a `uid`, it spares a pod by which another run has replaced this one.
 Task<Result<>> TransferPod::delete_by_name(std::string uid) {
-  const json::Value found = CO_TRY(co_await api_.find(path_of_pod(manifest_)));
+  const json::Value found = CO_TRY(co_await find_pod(client_, manifest_));
   if (kube::label(found, transfer_label).empty() || (!uid.empty() && kube::uid_of(found) != uid))
     co_return Result<>{};
-  co_return co_await delete_pod_and_wait(&context_, &api_, found);
+  co_return co_await delete_pod_and_wait(&context_, client_, found);
 }
 
 Task<Result<TransferPodState>> TransferPod::read_state() {
   CHECK(!object_.is_null(), "create() comes first");
-  json::Value found = CO_TRY(co_await api_.find(path_of_pod(manifest_)));
+  json::Value found = CO_TRY(co_await find_pod(client_, manifest_));
   if (kube::uid_of(found) != kube::uid_of(object_)) co_return transfer_pod_state(nullptr);
   object_ = std::move(found);
   co_return transfer_pod_state(object_);
@@ -149,51 +140,43 @@ Task<Result<TransferPodState>> TransferPod::read_state() {
 
 /// Only events say why a volume cannot be attached or mounted.
 Task<std::string> TransferPod::latest_warning() {
-  const auto events = co_await api_.send_once(
-      std::format("GET {}?fieldSelector=type%3DWarning,involvedObject.uid%3D{}",
-                  kube::path_of(kube::resources::events, kube::namespace_of(object_), "", ""),
-                  kube::uid_of(object_)));
-  if (!events || json::items_of(*events, "items").empty()) co_return "";
+  kube::ListOptions options;
+  options.field_selector = std::format("type=Warning,involvedObject.uid={}", kube::uid_of(object_));
+  const auto events = co_await list_objects(session_.client(), resources::events,
+                                            std::string(kube::namespace_of(object_)), options);
+  if (!events || events->empty()) co_return "";
   const auto time_of = [](const json::Value& event) { return text_at(event, "lastTimestamp"); };
-  co_return text_at(*std::ranges::max_element(json::items_of(*events, "items"), {}, time_of),
-                    "message");
+  co_return text_at(*std::ranges::max_element(*events, {}, time_of), "message");
 }
 
 Task<Result<>> TransferPod::wait_until_running() {
   using enum TransferPodState::Phase;
   const std::string title = transfer_pod_title(manifest_);
-  const MonotonicTime begun = context_.world.clock.now();
-  Duration image_deadline = context_.timeout;
-  Duration next_report = std::min(pod_report_interval, context_.timeout);
-  std::string reported;
-  while (true) {
+  MonotonicTime next_report = context_.world.clock.now() + pod_report_interval;
+  std::optional<Wait> for_image;
+  for (Wait wait(context_, context_.timeout, pod_poll_interval);;) {
     const TransferPodState state = CO_TRY(co_await read_state());
     if (state.phase == running) break;
-    if (state.phase == ended)
-      co_return fail(ErrorCode::closed, std::format("{} did not start: {}", title, state.reason));
-    const Duration waited = context_.world.clock.now() - begun;
+    if (state.phase == ended) co_return pod_ended(title + " did not start", state);
     if (state.phase == image_failed) {
-      if (waited >= image_deadline) {
-        co_return fail(ErrorCode::invalid, std::format("{} cannot use its image: {}; {}", title,
-                                                       state.reason, transfer_image_remedy));
-      }
-      image_deadline = std::min<Duration>(image_deadline, waited + image_failure_timeout);
+      if (!for_image) for_image.emplace(context_, image_failure_timeout);
+      if (for_image->is_over() || wait.is_over())
+        co_return refuse(choose_other_image(), "{} cannot use its image: {}", title, state.reason);
     }
-    if (waited >= next_report) {
-      next_report = std::min<Duration>(waited + pod_report_interval, context_.timeout);
+    if (wait.is_over() || context_.world.clock.now() >= next_report) {
+      next_report = context_.world.clock.now() + pod_report_interval;
       std::string reason = co_await latest_warning();
       if (reason.empty()) reason = state.reason;
       if (const std::string node = text_at(object_, "spec", "nodeName"); reason.empty())
         reason = node.empty() ? "the scheduler has not given it a node"
                               : std::format("its node {} has not reported it", node);
-      if (waited >= context_.timeout) {
+      if (wait.is_over()) {
         co_return fail(ErrorCode::timeout, std::format("{} did not start within {} s: {}", title,
                                                        context_.timeout.count(), reason));
       }
-      if (reason != reported) context_.progress(std::format("waiting for {}: {}", title, reason));
-      reported = std::move(reason);
+      wait.report(std::format("waiting for {}: {}", title, reason));
     }
-    CO_TRY(co_await pause_between_polls(&context_, waited));
+    CO_TRY(co_await wait.next());
   }
   if (keepalives_.idle()) keepalives_.spawn(send_keepalives());
   co_return co_await probe_tools();
@@ -201,11 +184,10 @@ Task<Result<>> TransferPod::wait_until_running() {
 
 Task<Result<>> TransferPod::probe_tools() {
   const ExecRequest request{.command = {"sh", "-c", tool_probe_script()}};
-  const MonotonicTime deadline = context_.world.clock.now() + tool_probe_timeout;
+  Wait wait(context_, tool_probe_timeout);
   auto probed = co_await exec(request);
-  while (!probed && probed.error() == ErrorCode::unavailable &&
-         context_.world.clock.now() < deadline) {
-    CO_TRY(co_await context_.pause());
+  while (!probed && probed.error() == ErrorCode::unavailable && !wait.is_over()) {
+    CO_TRY(co_await wait.next());
     CO_TRY(co_await check_running());
     probed = co_await exec(request);
   }
@@ -231,8 +213,7 @@ Task<Result<>> TransferPod::start() {
 Task<Result<>> TransferPod::check_running() {
   const TransferPodState state = CO_TRY(co_await read_state());
   if (state.phase == TransferPodState::Phase::running) co_return Result<>{};
-  co_return fail(ErrorCode::closed,
-                 std::format("{} has ended: {}", transfer_pod_title(manifest_), state.reason));
+  co_return pod_ended(transfer_pod_title(manifest_) + " has ended", state);
 }
 
 Task<Result<ExecResult>> TransferPod::exec(ExecRequest request) const {
@@ -250,35 +231,31 @@ Task<void> TransferPod::shut_down(Result<>* outcome) {
                                             delete_by_name(std::string(kube::uid_of(object_))));
   }
   may_exist_ = false;
-  co_await api_.close();
 }
 
 Task<Result<>> TransferPod::remove() {
   Result<> outcome;
-  Scope uncancelled(context_.world.executor);
-  uncancelled.spawn(shut_down(&outcome));
-  co_await uncancelled.join();
+  co_await uncancelled(shut_down(&outcome));
   if (!outcome) co_return wrap("removing " + transfer_pod_title(manifest_), outcome.error());
   co_return outcome;
 }
 
 Task<Result<>> TransferPod::remove_other_writers(std::string claim) {
-  return delete_chosen_pods(&context_, &api_, path_of_transfer_pods(kube::namespace_of(manifest_)),
-                            [this, claim = std::move(claim)](const json::Value& pod) {
-                              return kube::name_of(pod) != kube::name_of(manifest_) &&
-                                     kube::label(pod, transfer_label) ==
-                                         kube::label(manifest_, transfer_label) &&
-                                     !claim_mount_path(pod, claim).empty();
-                            });
+  const json::Array pods =
+      CO_TRY(co_await list_transfer_pods(client_, std::string(kube::namespace_of(manifest_)),
+                                         std::string(kube::label(manifest_, transfer_label))));
+  for (const json::Value& pod : pods) {
+    if (kube::name_of(pod) != kube::name_of(manifest_) && !claim_mount_path(pod, claim).empty())
+      CO_TRY(co_await delete_pod_and_wait(&context_, client_, pod));
+  }
+  co_return Result<>{};
 }
 
-Task<Result<>> remove_transfer_pods(const Context* context, Session session, std::string purpose) {
-  objects::ObjectApi api(*context, session);
-  Result<> removed = co_await delete_chosen_pods(
-      context, &api, path_of_transfer_pods(""),
-      [&](const json::Value& pod) { return kube::label(pod, transfer_label) == purpose; });
-  co_await api.close();
-  co_return removed;
+Task<Result<>> remove_transfer_pods(const Context* context, kube::Client client,
+                                    std::string purpose) {
+  const json::Array pods = CO_TRY(co_await list_transfer_pods(client, "", std::move(purpose)));
+  for (const json::Value& pod : pods) CO_TRY(co_await delete_pod_and_wait(context, client, pod));
+  co_return Result<>{};
 }
 
 }  // namespace tripod::operations

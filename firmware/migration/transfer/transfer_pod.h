@@ -2,7 +2,7 @@
 // A pod in which tar runs. It lives only while this process sends it keepalives, so the loop must
 // not be blocked for long. Loop thread only.
 
-#include "firmware/claims/objects/object_api.h"
+#include "firmware/admin/context.h"
 #include "firmware/migration/transfer/exec.h"
 #include "firmware/migration/transfer/pod_manifest.h"
 
@@ -14,6 +14,9 @@ struct TransferTools {
   bool has_cksum = false;  // else it has sha256sum, which is slower
   bool can_close_input = false;
 };
+
+/// The remedy for an image that cannot do the transfer.
+ErrorDetails choose_other_image();
 
 /// remove() must be awaited before it dies, also after a failure.
 class TransferPod {
@@ -45,7 +48,7 @@ class TransferPod {
   const TransferTools& tools() const { return tools_; }
 
  private:
-  Task<Result<json::Value>> submit(std::string query);
+  Task<Result<json::Value>> submit(kube::Client client);
   Task<Result<>> delete_by_name(std::string uid);
   Task<Result<TransferPodState>> read_state();
   Task<std::string> latest_warning();
@@ -56,14 +59,20 @@ class TransferPod {
   const Context& context_;
   Session session_;
   json::Value manifest_;
-  objects::ObjectApi api_;
+  kube::Client client_;
   json::Value object_;
   TransferTools tools_;
   bool may_exist_ = false;
   Scope keepalives_;
 };
 
+/// Deletes this very pod. Succeeds also if it is gone, or if a precondition fails.
+Task<Result<>> delete_pod(kube::Client client, json::Value pod, kube::DeleteOptions options = {});
+/// The transfer pods of that purpose. An empty `ns` means all namespaces.
+Task<Result<json::Array>> list_transfer_pods(kube::Client client, std::string ns,
+                                             std::string purpose);
 /// Removes the transfer pods of that purpose from all namespaces, and waits until they are gone.
-Task<Result<>> remove_transfer_pods(const Context* context, Session session, std::string purpose);
+Task<Result<>> remove_transfer_pods(const Context* context, kube::Client client,
+                                    std::string purpose);
 
 }  // namespace tripod::operations

@@ -178,6 +178,7 @@ class ClaimPlanner {
         return refuse("its import was interrupted, and {} may have written to it since; {}",
                       objects::label_of(user), remedy);
     }
+    claim_.is_refilled = true;
     return {};
   }
 

@@ -29,10 +29,9 @@ Result<> check_chosen_classes(const Planner& planner) {
         std::ranges::none_of(planner.storage.claims, [&](const auto& claim) {
           return claim.second.storage_class == choice.first;
         }))
-      return refuse("--class {}={}: the old cluster had no class {}", old, name, old);
+      return refuse({.field = "class"}, "{}={}: the old cluster had no class {}", old, name, old);
     if (find_named(planner.target.classes, name) == nullptr)
-      return refuse("--class {}={}: this cluster has no class {}; see `kubectl get storageclasses`",
-                    old, name, name);
+      return refuse({.field = "class"}, "{}={}: this cluster has no class {}", old, name, name);
   }
   return {};
 }

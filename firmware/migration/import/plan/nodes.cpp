@@ -139,10 +139,9 @@ Result<> map_nodes(Planner& planner) {
   mapping = TRY(parse_mapping("node", planner.request.nodes));
   for (const auto& [old, board] : mapping) {
     if (!old_nodes.empty() && !std::ranges::contains(old_nodes, old, name_of))
-      return refuse("--node {}={}: the old cluster had no node {}", old, board, old);
+      return refuse({.field = "node"}, "{}={}: the old cluster had no node {}", old, board, old);
     if (!std::ranges::contains(boards, board, name_of))
-      return refuse("--node {}={}: {} is no board that runs pods; see `kubectl get nodes`", old,
-                    board, board);
+      return refuse({.field = "node"}, "{}={}: {} is no board that runs pods", old, board, board);
   }
   if (boards.empty()) return {};
   for (const auto matches : {have_same_name, have_same_address}) {

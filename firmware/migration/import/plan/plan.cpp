@@ -25,10 +25,11 @@ void add_planned_kinds(objects::Destination& destination, const json::Value& def
         objects::versioned_kind(example),
         objects::ServedKind{
             .api_version = std::string(json::get_string(example, "apiVersion")),
-            .resource = std::string(json::get_string(definition, "spec", "names", "plural")),
+            .plural = std::string(json::get_string(definition, "spec", "names", "plural")),
             .is_namespaced = json::get_string(definition, "spec", "scope") == "Namespaced",
             .has_status = json::find(version, "subresources", "status") != nullptr,
-            .is_planned = true});
+            .is_planned = true,
+            .kind = std::string(json::get_string(example, "kind"))});
   }
 }
 

@@ -58,7 +58,7 @@ struct Target {
   NameMap settings;  // that are set, by SECTION.KEY
 };
 
-/// The order of creation. ../README.md has the reasons.
+/// The order of creation. ../../README.md has the reasons.
 enum class Phase : std::uint8_t {
   definitions,
   configuration,
@@ -91,8 +91,9 @@ struct ClaimImport {
   std::int64_t data_bytes = 0;
   std::int64_t replicated_bytes = 0;  // of each copy; 0 unless it is replicated
   bool is_on_boards = false;
-  bool has_volume = false;  // in this cluster, already
-  bool is_nested = false;   // in a host folder that this import fills before it
+  bool has_volume = false;   // in this cluster, already
+  bool is_nested = false;    // in a host folder that this import fills before it
+  bool is_refilled = false;  // an interrupted import has given it a part of its files
   bool is_done = false;
 };
 

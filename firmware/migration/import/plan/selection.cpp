@@ -65,7 +65,7 @@ Result<std::string> resolve_skip(const Source& source, const std::string& patter
     if (kube::name_of(object) == split(pattern, '/').back())
       same_name.push_back(objects::identity_of(object));
   }
-  return refuse("--skip {}: the folder has no such object; {}", pattern,
+  return refuse({.field = "skip"}, "{}: the folder has no such object; {}", pattern,
                 same_name.empty() ? "expected KIND, KIND/NAME or KIND/NAMESPACE/NAME"
                                   : "it has " + join(same_name, ", "));
 }
@@ -110,12 +110,12 @@ Result<> check_names(const Source& source, const protocol::Import& request) {
   };
   for (const std::string& name : request.namespaces.value_or(protocol::TextList())) {
     if (!has("Namespace", name))
-      return refuse("--namespace {}: the folder has no such namespace", name);
+      return refuse({.field = "namespace"}, "{}: the folder has no such namespace", name);
   }
   for (const std::string& key : request.without_data.value_or(protocol::TextList())) {
     if (!has(claim_kind, key))
-      return refuse("--without-data {}: the folder has no such claim; expected NAMESPACE/CLAIM",
-                    key);
+      return refuse({.field = "without-data"},
+                    "{}: the folder has no such claim; expected NAMESPACE/CLAIM", key);
   }
   return {};
 }

@@ -217,6 +217,22 @@ TEST_F(ReplicatedClaimPlan, is_refused_while_a_pod_waits_for_it) {
   EXPECT_EQ(data(), std::nullopt);
 }
 
+TEST_F(ReplicatedClaimPlan, loses_data_only_if_an_interrupted_restore_has_made_its_volume) {
+  PlannedClaim claim{.data = ClaimData::restored, .saved = {.kind = Claim::Kind::replicated}};
+  EXPECT_FALSE(loss_of(claim));
+  claim.has_volume = true;
+  EXPECT_TRUE(loss_of(claim));
+  claim.saved.kind = Claim::Kind::local;  // its folder is left alone then
+  EXPECT_FALSE(loss_of(claim));
+}
+
+TEST(ServedKind, names_its_resource) {
+  EXPECT_EQ((ServedKind{.api_version = "v1", .plural = "pods", .kind = "Pod"}.resource()),
+            kube::resources::pods);
+  EXPECT_EQ((ServedKind{.api_version = "batch/v1", .plural = "jobs", .kind = "Job"}.resource()),
+            kube::resources::jobs);
+}
+
 TEST_F(ReplicatedClaimPlan, starts_empty_only_on_request_if_the_backup_lacks_it) {
   facts_.images[0].error = "it is Unavailable";
   EXPECT_EQ(data(), std::nullopt);

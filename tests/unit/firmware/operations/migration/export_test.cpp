@@ -82,6 +82,20 @@ class ExportPlan : public testing::Test {
   std::vector<json::Value> cluster;
 };
 
+TEST_F(ExportPlan, names_the_pods_that_stop_and_the_temporary_volumes_that_they_lose) {
+  ClaimGroup group = group_claims(cluster, {"shop/a"}, {}).front();
+  Plan shown = describe_copy(group, plan_copy(cluster, group).value());
+  EXPECT_THAT(shown.pauses, ElementsAre(testing::Field(&Pause::subject, "shop/web")));
+  EXPECT_THAT(shown.losses, IsEmpty());
+  json::ensure_array(object("web"), {"spec", "volumes"})
+      .push_back(parsed("{name: cache, emptyDir: {}}"));
+  shown = describe_copy(group, plan_copy(cluster, group).value());
+  EXPECT_THAT(shown.losses, ElementsAre(testing::Field(&Loss::text, HasSubstr("shop/web: cache"))));
+  group.is_live = true;
+  shown = describe_copy(group, plan_copy(cluster, group).value());
+  EXPECT_TRUE(shown.pauses.empty() && shown.losses.empty());
+}
+
 TEST_F(ExportPlan, claims_that_share_pods_are_one_group) {
   EXPECT_THAT(groups(), ElementsAre("shop/a", "shop/b", "shop/c"));
   add_pod("first", {"a", "c"});

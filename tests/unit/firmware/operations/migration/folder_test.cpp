@@ -9,6 +9,7 @@
 #include "firmware/migration/folder/object_files.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
+#include "platform/linux/files/file_storage.h"
 #include "platform/yaml/yaml.h"
 
 namespace tripod::operations {

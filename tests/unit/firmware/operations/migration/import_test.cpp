@@ -5,7 +5,7 @@
 
 #include "firmware/kube/address_leases.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
-#include "firmware/migration/import/plan/plan.h"
+#include "firmware/migration/import/run.h"
 #include "platform/base/text.h"
 #include "platform/yaml/yaml.h"
 
@@ -270,6 +270,9 @@ TEST_F(ImportPlan, only_a_held_claim_that_no_pod_has_reached_is_filled_again) {
          "tripod-restore}]}");
   ASSERT_EQ(make(), "");
   EXPECT_EQ(plan.claims[0].outcome, ClaimOutcome::kept);
+  exists(claim, "metadata: {annotations: {tripod.dev/importing: new}}");
+  ASSERT_EQ(make(), "");
+  EXPECT_TRUE(describe_plan(plan, source.index).losses.empty());
 
   exists(claim,
          "metadata: {annotations: {tripod.dev/importing: filling, "
@@ -279,6 +282,7 @@ TEST_F(ImportPlan, only_a_held_claim_that_no_pod_has_reached_is_filled_again) {
   ASSERT_EQ(make(), "");
   EXPECT_EQ(plan.claims[0].outcome, ClaimOutcome::filled);
   EXPECT_THAT(boards(), ElementsAre("board-2"));
+  EXPECT_TRUE(describe_plan(plan, source.index).loses(LossKind::claim_data));
   change(target.workloads[0], "spec: {nodeName: board-2}");
   EXPECT_THAT(make(), HasSubstr("Pod/app may have written"));
 }
