@@ -27,7 +27,6 @@ class Console {
   virtual void show_plan(const Plan& plan) { progress(plan.text()); }
   /// From now on, an interruption cancels the operation and does not end the process at once.
   virtual void catch_interruptions() {}
-  virtual bool is_page() const { return false; }  // TRANSITIONAL
   /// Ends the step before it. Only the page shows steps: "Restarting board-2".
   virtual void begin_step(std::string_view /*title*/) {}
   /// Says how many steps have not begun yet.

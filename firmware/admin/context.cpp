@@ -3,8 +3,8 @@
 #include "firmware/admin/api/credentials.h"
 #include "firmware/admin/boards/identity.h"
 #include "firmware/management/profile.h"
-#include "platform/async/sync.h"
 #include "platform/base/text.h"
+#include "platform/os/listing.h"
 
 namespace tripod::operations {
 
@@ -36,6 +36,13 @@ Result<> Context::log_in() {
 
 std::string Context::home() const {
   return options.dir.value_or(management::folder_of(admin.server_file));
+}
+
+Result<> Context::need_home() const {
+  if (options.dir.value_or("").empty())
+    return refuse({.field = "dir"}, "expected the folder for the cluster's keys");
+  TRY(explain({.field = "dir"}, os::empty_if_missing(world.storage.list(*options.dir))));
+  return {};
 }
 
 Result<Session> Context::session(const std::string& host, std::uint16_t port) const {
@@ -86,10 +93,6 @@ Output dry_run_output(const Plan& plan) {
   return {
       plan.text() + "\n",
       json::Object{{"message", plan.text()}, {"plan", json::write_fields(plan)}, {"dryRun", true}}};
-}
-
-Task<Result<>> Context::pause() const {
-  return async::sleep_for(world.clock, std::chrono::seconds(1));
 }
 
 }  // namespace tripod::operations

@@ -61,6 +61,8 @@ struct Context {
   Result<> log_in();
   /// The folder of `tripod init` or `adopt`: --dir, else that of the kubeconfig.
   std::string home() const;
+  /// Fails unless --dir names a folder that can be read, or that is not there yet.
+  Result<> need_home() const;
   /// The Kubernetes API of one board.
   Result<Session> session(const std::string& host, std::uint16_t port) const;
   /// The Kubernetes API at the kubeconfig's server.
@@ -83,19 +85,6 @@ struct Context {
   void begin_work(const std::string& key, PendingWork work);
   void end_work(std::string_view key);
   Task<void> close() const { return close_api_transports(api_transports); }
-
-  // TRANSITIONAL, down to the end of the struct.
-  std::string words(std::string for_command, std::string for_page) const {
-    return console.is_page() ? std::move(for_page) : std::move(for_command);
-  }
-  void warn2(std::string_view for_command, std::string_view for_page) const {
-    warn(console.is_page() ? for_page : for_command);
-  }
-  void note(std::string_view for_command, std::string_view for_page) const {
-    console.is_page() ? warn(for_page) : progress(for_command);
-  }
-  Task<Result<>> confirm_text(std::string what) const { return confirm({.action = what}); }
-  Task<Result<>> pause() const;
 };
 
 struct Output {

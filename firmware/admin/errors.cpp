@@ -33,7 +33,6 @@ ErrorDetails details_of(const Error& error) {
 std::unexpected<Error> explain(ErrorDetails details, Error error) {
   ErrorDetails merged = details_of(error);
   if (!details.field.empty()) merged.field = std::move(details.field);
-  if (!details.reason.empty()) merged.reason = std::move(details.reason);  // TRANSITIONAL
   if (!details.override_flag.empty()) merged.override_flag = std::move(details.override_flag);
   if (!details.remedies.empty()) merged.remedies = std::move(details.remedies);
   error.details = std::make_shared<const ErrorDetails>(std::move(merged));

@@ -17,16 +17,9 @@ namespace tripod {
 struct ErrorDetails {
   /// A flag's name, a setting's SECTION.KEY, an argument's placeholder, or a key of an HTTP body.
   std::string field = {};
-  std::string reason = {};  // TRANSITIONAL
   /// The switch with which the same request would pass this check.
   std::string override_flag = {};
   std::vector<health::Remedy> remedies = {};
-
-  static void fields(auto& self, auto visit) {  // TRANSITIONAL
-    visit("message", self.reason);
-    visit("field", self.field, json::Empty::omitted);
-    visit("override", self.override_flag, json::Empty::omitted);
-  }
 };
 
 namespace operations {
@@ -64,26 +57,6 @@ std::unexpected<Error> refuse(std::format_string<Arguments...> form, Arguments&&
 /// Says why no connection to `host` was made. `ca_field` is at fault for a certificate.
 Error unreached_error(std::string_view host, const Error& cause, std::string address_field,
                       std::string ca_field = {});
-
-// TRANSITIONAL, down to the end of the namespace.
-using Explanation = ErrorDetails;
-struct ExplanationScope {
-  ExplanationScope() {}
-  ~ExplanationScope() {}
-  Explanation find(const Error& error) const {
-    Explanation found = details_of(error);
-    if (found.reason.empty()) found.reason = error.message;
-    return found;
-  }
-};
-inline std::unexpected<Error> fail_with(ErrorDetails details, Error error) {
-  return explain(std::move(details), std::move(error));
-}
-inline Explanation describe_unreached(std::string_view host, const Error& error,
-                                      std::string address_field, std::string ca_field = {}) {
-  return ExplanationScope().find(
-      unreached_error(host, error, std::move(address_field), std::move(ca_field)));
-}
 
 }  // namespace operations
 }  // namespace tripod

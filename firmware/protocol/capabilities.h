@@ -12,7 +12,10 @@ enum class Capability : std::uint8_t {
   // Since release 0.3.0.
   command_lock,  // POST /v1/lock and /v1/rollback
   console,
-  jobs,  // POST /v1/job
+  jobs,              // POST /v1/job
+  promotion_checks,  // it says beforehand whether it would promote a copy of a volume
+  selftest,
+  workers,  // and witnesses
   // Since release 0.4.0.
   alert_tests,
   claim_folders,
@@ -23,17 +26,18 @@ enum class Capability : std::uint8_t {
   lease_settings,  // [board] fallback-ntp-servers, search-domains and mtu
   local_ca,
   probes,
+  server_reports,  // Status::server
   trends,
   // Since release 0.5.0.
   data_position,     // GET /v1/position
   job_stop,          // DELETE /v1/job
   join_in_rotation,  // it joins by its own CA file while the cluster has two CAs
 };
-constexpr std::array<std::string_view, 16> names_of(Capability) {
-  return {"commandLock",  "console",       "jobs",         "alertTests",
-          "claimFolders", "claimHolds",    "classChanges", "consoleUpdates",
-          "jobHistory",   "leaseSettings", "localCA",      "probes",
-          "trends",       "dataPosition",  "jobStop",      "joinInRotation"};
+constexpr std::array<std::string_view, 20> names_of(Capability) {
+  return {"commandLock",    "console",    "jobs",          "promotionChecks", "selftest",
+          "workers",        "alertTests", "claimFolders",  "claimHolds",      "classChanges",
+          "consoleUpdates", "jobHistory", "leaseSettings", "localCA",         "probes",
+          "serverReports",  "trends",     "dataPosition",  "jobStop",         "joinInRotation"};
 }
 
 }  // namespace tripod::protocol

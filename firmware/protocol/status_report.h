@@ -369,7 +369,7 @@ inline Status parse_status(const json::Value& document) {
   if (status.capabilities.empty() && status.network.mtu)
     status.capabilities = capabilities_up_to(Capability::trends);
   if (status.capabilities.empty() && !status.lock_generation.empty())
-    status.capabilities = capabilities_up_to(Capability::jobs);
+    status.capabilities = capabilities_up_to(Capability::workers);
   return status;
 }
 

@@ -64,7 +64,7 @@ FIRMWARE["firmware/update"] = PLAIN | {"platform/boards", "firmware/kube", "firm
 FIRMWARE["firmware/apps"] = PLAIN | {"firmware/protocol", "firmware/health", "firmware/kube", "firmware/apiserver", "firmware/controllers",
                                      "firmware/scheduler", "firmware/kubelet"}
 COMPOSED = set(PLATFORM) | set(FIRMWARE)
-# The operations reach the world through platform/os. Of platform/boards they use only what DOORS names.
+# The operations reach the world through platform/os. DOORS names the exceptions; only backup has jobs that need a Linux board.
 BELOW_OPERATIONS = COMPOSED - {"platform/linux", "platform/sim"} | {"firmware/node", "firmware/management"}
 CLAIMS = BELOW_OPERATIONS | {"firmware/admin", "firmware/claims"}
 FIRMWARE |= {
@@ -73,9 +73,9 @@ FIRMWARE |= {
     "firmware/admin": BELOW_OPERATIONS,
     "firmware/claims": BELOW_OPERATIONS | {"firmware/admin"},
     "firmware/monitor": CLAIMS,
-    "firmware/backup": CLAIMS | {"platform/linux"},
+    "firmware/backup": CLAIMS,
     "firmware/migration": CLAIMS | {"platform/linux"},
-    "firmware/operations": CLAIMS | {"firmware/backup", "firmware/migration", "platform/linux"},
+    "firmware/operations": CLAIMS | {"firmware/backup", "firmware/migration"},
     "firmware/console": set(PLATFORM) | {"firmware/protocol", "firmware/health", "firmware/node", "firmware/management", "firmware/admin",
                                          "firmware/backup", "firmware/operations", "firmware/web"},
     # Process 1; the server and the monitor are its children.
@@ -88,7 +88,13 @@ TOOLS = {"tools": set(PLATFORM) | {"firmware/kube", "firmware/kubelet", "tools/l
 ALLOWED = PLATFORM | FIRMWARE | TOOLS
 
 # Through these names only: (user, used) -> allowed prefixes of included files.
+PURE_BOARDS = ("platform/boards/net/ip.h", "platform/boards/net/network_plan.h", "platform/boards/replication/layout.h",
+               "platform/boards/update/update_file.h")
 DOORS = {
+    **{(f"firmware/{layer}", "platform/boards"): PURE_BOARDS for layer in ("admin", "claims", "monitor", "migration")},
+    # The owner's editor and browser, and the input of a board's probe.
+    ("firmware/operations", "platform/boards"): (*PURE_BOARDS, "platform/boards/system/host.h", "platform/boards/system/files.h"),
+    ("firmware/migration", "platform/linux"): ("platform/linux/files/",),  # locks and resumed files in an export's folder
     ("firmware/network", "firmware/balancer"): ("firmware/balancer/address/contest.h",),
     ("firmware/kubelet", "firmware/network"): ("firmware/network/pod_network.h",),
     ("tools/etcd-load", "firmware/etcd"): ("firmware/etcd/api/",),

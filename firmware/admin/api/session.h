@@ -40,10 +40,4 @@ struct Session {
 /// Fails if the kubeconfig has no certificate authority.
 Result<> need_authority(const Session& session);
 
-// TRANSITIONAL
-Task<Result<http::Response>> call_api(Session session, std::string method, std::string path,
-                                      json::Value body);
-Task<Result<json::Value>> ask(Session session, std::string method, std::string path,
-                              json::Value body);
-
 }  // namespace tripod::operations

@@ -8,6 +8,7 @@
 #include "platform/async/child_scope.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
+#include "platform/os/listing.h"
 #include "platform/pki/authority.h"
 
 namespace tripod::operations {
@@ -425,8 +426,8 @@ std::map<std::string, std::string> recorded_boards(const Context& context) {
   std::map<std::string, std::string> boards;
   os::Storage& storage = context.world.storage;
   if (context.admin.server_file.empty()) return boards;
-  for (const std::string& name :
-       storage.list(context.home()).value_or(std::vector<std::string>())) {
+  // These are hints. An operation that decides by them has called need_home().
+  for (const std::string& name : os::empty_on_error(storage.list(context.home()))) {
     if (const auto config = recorded_config(context, name)) boards[name] = config->address();
   }
   return boards;

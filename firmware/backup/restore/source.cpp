@@ -177,10 +177,6 @@ Remedy BackupSource::restore_remedy(const std::string& claim, bool if_lost,
   return remedy::ready_to_run(request, "restore " + claim);
 }
 
-std::string describe_backup_time(const Context&, const std::string& time) {
-  return time;
-}
-
 std::vector<StoredBackup> find_backups(const std::vector<StoredFile>& files) {
   constexpr std::string_view suffix = ".backup";
   std::vector<StoredBackup> backups;

@@ -65,9 +65,6 @@ Task<Result<std::vector<StoredBackup>>> list_backups(Context* context, std::stri
                                                      const Cluster* cluster,
                                                      const protocol::TargetOptions* options);
 
-// TRANSITIONAL
-std::string describe_backup_time(const Context& context, const std::string& time);
-
 /// The backups among `files`, the newest first. Pure.
 std::vector<StoredBackup> find_backups(const std::vector<StoredFile>& files);
 

@@ -36,10 +36,6 @@ Task<Plan> observe_losses(Context* context, Cluster* cluster, std::string board,
   co_return plan_losses(data);
 }
 
-std::string loss_lines(const Plan& plan) {
-  return plan.losses.empty() ? "" : "\n" + plan.text();
-}
-
 /// What is left on that board with those claims, beyond the 5 % that a restore keeps free.
 std::int64_t room_left(const Board& board, const std::vector<Claim>& claims) {
   const protocol::ClaimDirectory* directory =
@@ -152,11 +148,6 @@ Task<Plan> losses_on_board(Context* context, Cluster cluster, std::string board)
 Task<Plan> losses_below(Context* context, Cluster cluster, std::string board, std::string path) {
   if (!path.starts_with("volumes/") && !path.starts_with("host/")) co_return Plan();
   co_return co_await observe_losses(context, &cluster, std::move(board), std::move(path));
-}
-
-Task<std::string> name_claims_below(Context* context, Cluster cluster, std::string board,
-                                    std::string path) {
-  co_return loss_lines(co_await losses_below(context, cluster, board, path));
 }
 
 }  // namespace tripod::operations

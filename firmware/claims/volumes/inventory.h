@@ -44,8 +44,4 @@ Task<Plan> losses_on_board(Context* context, Cluster cluster, std::string board)
 /// Those with data at that path, which is relative to the board's data directory.
 Task<Plan> losses_below(Context* context, Cluster cluster, std::string board, std::string path);
 
-// TRANSITIONAL
-Task<std::string> name_claims_below(Context* context, Cluster cluster, std::string board,
-                                    std::string path);
-
 }  // namespace tripod::operations

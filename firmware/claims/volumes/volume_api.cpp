@@ -74,8 +74,8 @@ Task<Result<Board>> find_promotable_board(Context* context, const Cluster* clust
   for (const Volume::Copy& copy : stale_copies(volume, *cluster)) {
     const Board board = CO_TRY(cluster->find(copy.board));
     const auto checked = co_await call_volume(context, board, "GET", volume.name, "promote");
-    // Release 0.2.0 has no jobs either. It does not know that request, and promotes only a replica.
-    if (checked || (!board.status.has(protocol::Capability::jobs) && !copy.primary &&
+    // A board that cannot check promotes only a replica.
+    if (checked || (!board.status.has(protocol::Capability::promotion_checks) && !copy.primary &&
                     checked.error() == ErrorCode::not_found))
       co_return board;
     if (checked.error() != ErrorCode::conflict && checked.error() != ErrorCode::not_found)

@@ -4,6 +4,7 @@
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
 #include "platform/boards/containers/pod_ground.h"
+#include "platform/os/listing.h"
 
 namespace tripod::console {
 namespace {
@@ -82,8 +83,7 @@ void KeptUploads::take_from_job(const CommandRequest& request) {
 void KeptUploads::keep_only(const std::vector<std::string>& wanted) {
   os::Storage& storage = board_.world.storage;
   ids_.clear();
-  for (const std::string& id :
-       storage.list(board_.paths.uploads()).value_or(std::vector<std::string>())) {
+  for (const std::string& id : os::empty_on_error(storage.list(board_.paths.uploads()))) {
     if (std::ranges::contains(wanted, id)) {
       keep(id);
     } else {

@@ -71,7 +71,7 @@ Task<Result<std::string>> find_server_for_workers(Context* context, const Cluste
 }
 
 Result<> check_knows_workers(const Board& board) {
-  if (!board.answers() || board.status.role) return {};
+  if (!board.answers() || board.status.has(protocol::Capability::workers)) return {};
   return refuse({.remedies = {board.name.empty() ? remedy::advice("give it this release")
                                                  : remedy::update()}},
                 "{} runs release {}, which knows no workers and no witnesses", describe(board),

@@ -452,8 +452,7 @@ Command discover(Context* context, protocol::Discover) {
 }
 
 Command adopt(Context* context, protocol::Adopt request) {
-  if (context->options.dir.value_or("").empty())
-    co_return refuse({.field = "dir"}, "expected the folder for the cluster's keys");
+  CO_TRY(context->need_home());
   const std::string home = context->home();
   if (request.dry_run) {
     const Adoption adoption = CO_TRY(co_await observe_adoption(context, &request));

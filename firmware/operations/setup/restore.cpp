@@ -419,8 +419,7 @@ RestorePlan recall_plan(const Context& context, Site& site) {
 }  // namespace
 
 Command restore(Context* context, protocol::Restore request) {
-  if (context->options.dir.value_or("").empty())
-    co_return refuse({.field = "dir"}, "expected the folder for the cluster's keys");
+  CO_TRY(context->need_home());
   const os::World& world = context->world;
   const std::string home = context->home();
   const std::string passphrase =

@@ -217,7 +217,7 @@ Command selftest(Context* context, protocol::RunSelftest request) {
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   const Board board = CO_TRY(explain({.field = "BOARD"}, cluster.find(request.board)));
   // The route came with the same release as jobs.
-  if (!board.status.has(protocol::Capability::jobs))
+  if (!board.status.has(protocol::Capability::selftest))
     co_return refuse({.remedies = {remedy::update()}}, "{} has an older release; update it first",
                      board.label());
   const std::string file = CO_TRY(choose_report_file(*context, request.file, board.label()));

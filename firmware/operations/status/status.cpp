@@ -127,7 +127,7 @@ bool is_quorum_doubtful(const Cluster& cluster) {
 /// Boards of release 0.3.0 report neither Nodes nor keys, but their API tells an administrator.
 Task<void> add_report_of_older_server(const Context* context, Board* board) {
   const auto session = api_of(*context, *board);
-  if (board->status.has(protocol::Capability::alert_tests) || !board->has_leader() ||
+  if (board->status.has(protocol::Capability::server_reports) || !board->has_leader() ||
       board->host.contains('%') || !session)
     co_return;
   const std::string shared = board->member().virtual_ip;

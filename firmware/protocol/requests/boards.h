@@ -207,7 +207,7 @@ struct Recover {
 
   static void fields(auto& self, auto visit) {
     visit.argument("SURVIVOR", &self.survivor,
-                   "Keep the data of this board. It must be named if several members run.",
+                   "Keep the data of this board. The default is the one with the newest.",
                    trait::console);
     visit.flag("with", "BOARD,...", &self.with, help::blank_boards, trait::console);
     visit.flag("dry-run", &self.dry_run, help::dry_run);

@@ -45,7 +45,8 @@ std::optional<NoteCheck> check_of_note(const UpgradeNote& note) {
   json::merge_missing(given, understood);
   if (!json::equal(given, understood)) return std::nullopt;
   for (const std::string& list : check.all_lists()) {
-    if (list != boards_list && !list.starts_with("/api/") && !list.starts_with("/apis/"))
+    if (list != boards_list && !list.starts_with(kube::discovery_path("", "v1")) &&
+        !list.starts_with(kube::discovery_path("") + "/"))
       return std::nullopt;
   }
   return check;

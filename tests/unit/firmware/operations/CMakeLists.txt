@@ -8,7 +8,9 @@ tripod_test(firmware_objects_test LABEL unit
   DEPS tripod_operations)
 tripod_test(firmware_upgrade_notes_test LABEL unit SOURCES upgrade_notes_test.cpp DEPS tripod_operations)
 target_include_directories(firmware_upgrade_notes_test PRIVATE ${CMAKE_BINARY_DIR}/generated)
-tripod_test(firmware_settings_test LABEL unit SOURCES recovery_plan_test.cpp settings_test.cpp setup_plans_test.cpp DEPS tripod_operations)
+tripod_test(firmware_settings_test LABEL unit
+  SOURCES recovery_plan_test.cpp settings_test.cpp setup_plans_test.cpp
+  DEPS tripod_operations)
 tripod_test(firmware_cluster_plans_test LABEL unit SOURCES cluster_plans_test.cpp DEPS tripod_operations)
 tripod_test(firmware_class_change_test LABEL unit
   SOURCES class_change_test.cpp volume_plans_test.cpp DEPS tripod_backup)
