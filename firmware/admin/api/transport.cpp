@@ -62,8 +62,10 @@ Task<Result<std::unique_ptr<ApiTransport::Answer>>> ApiTransport::attempt(http::
   const std::shared_ptr<Connection> connection = connection_;
   const Duration timeout =
       retry_ == Retry::never ? single_attempt_timeout : repeated_attempt_timeout;
-  // A server that has restarted has forgotten the connection.
-  for (bool may_be_stale = connection->is_connected();; may_be_stale = false) {
+  // A server that has restarted has forgotten the connection. But a write may have taken effect
+  // before the connection broke, so only a caller that accepts repeats gets one.
+  const bool may_repeat = head.method == "GET" || retry_ == Retry::until_timeout;
+  for (bool may_be_stale = may_repeat && connection->is_connected();; may_be_stale = false) {
     auto answer = std::make_unique<Answer>(connection);
     const Result<> received = co_await async::with_timeout(session_.caller.world.clock, timeout,
                                                            answer->receive(head, body));
