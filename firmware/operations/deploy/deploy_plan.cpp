@@ -30,11 +30,31 @@ bool replaces_pods(const DeployedObject& each) {
                                json::find(each.stored, "spec", "template"));
 }
 
+/// Whether a StatefulSet is scaled down, and deletes the claims of the pods that go.
+bool deletes_claims(const DeployedObject& each) {
+  return text_at(each.applied, "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled") ==
+             "Delete" &&
+         json::get_int(each.applied, "spec", "replicas") <
+             json::get_int(each.stored, "spec", "replicas");
+}
+
+void add_change(Plan& plan, const DeployedObject& each) {
+  const std::string key = kube::key_of(each.object);
+  if (replaces_pods(each))
+    plan.pauses.push_back({PauseKind::application, key, false,
+                           std::format("the pods of {}, which new ones replace", each.label())});
+  if (deletes_claims(each))
+    plan.losses.push_back(
+        {.kind = LossKind::claim_data,
+         .subject = key,
+         .text = std::format("the claims and the data of the replicas that {} no longer has",
+                             each.label())});
+}
+
 void add_removal(Plan& plan, const DeployedObject& each) {
   const std::string key = kube::key_of(each.object);
-  plan.losses.push_back({.kind = LossKind::objects,
-                         .subject = objects::identity_of(each.object),
-                         .text = each.label()});
+  plan.losses.push_back(
+      {.kind = LossKind::objects, .subject = each.identity(), .text = each.label()});
   if (const std::string_view group = kube::kind_of(each.object).group;
       group.contains('.') && !group.ends_with(".k8s.io"))
     plan.losses.push_back(
@@ -90,9 +110,7 @@ Plan plan_deployment(std::span<const DeployedObject> manifest) {
     if (each.action == DeployAction::absent) continue;
     plan.action += std::format("\n  {} {}", each.action_name(), each.label());
     if (each.action == DeployAction::remove) add_removal(plan, each);
-    if (each.action == DeployAction::change && replaces_pods(each))
-      plan.pauses.push_back({PauseKind::application, kube::key_of(each.object), false,
-                             std::format("the pods of {}, which new ones replace", each.label())});
+    if (each.action == DeployAction::change) add_change(plan, each);
   }
   return plan;
 }

@@ -17,6 +17,7 @@ struct DeployedObject {
 
   /// "Deployment shop/web".
   std::string label() const;
+  std::string identity() const { return objects::identity_of(object); }
   std::string_view action_name() const;
   bool is_written() const { return action != DeployAction::keep && action != DeployAction::absent; }
   bool is_a(std::string_view name) const { return objects::kind_name(object) == name; }

@@ -71,5 +71,15 @@ TEST(DeployPlan, only_a_new_template_stops_pods) {
   EXPECT_THAT(plan_apply(web).pauses, ElementsAre(Field(&Pause::is_lasting, false)));
 }
 
+TEST(DeployPlan, fewer_replicas_lose_their_claims_if_the_policy_deletes_them) {
+  DeployedObject db = deployed("apps/v1", "StatefulSet", "{replicas: 3}");
+  json::set(db.applied, {"spec", "replicas"}, 2);
+  EXPECT_THAT(plan_apply(db).losses, IsEmpty());
+  json::set(db.applied, {"spec", "persistentVolumeClaimRetentionPolicy", "whenScaled"}, "Delete");
+  EXPECT_TRUE(plan_apply(db).loses(LossKind::claim_data));
+  json::set(db.applied, {"spec", "replicas"}, 3);
+  EXPECT_THAT(plan_apply(db).losses, IsEmpty());
+}
+
 }  // namespace
 }  // namespace tripod::operations
