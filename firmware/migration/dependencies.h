@@ -52,4 +52,6 @@ const Dependency* recognize(Sign sign, std::string_view text);
 /// By `objects`, `kinds` and `addons`.
 const Dependency* recognize_object(const json::Value& object);
 
+bool is_replaced_balancer_class(std::string_view name);
+
 }  // namespace tripod::migration

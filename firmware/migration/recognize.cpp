@@ -85,14 +85,16 @@ const Dependency* recognize(Sign sign, std::string_view text) {
   return first_row([&](const Dependency& row) { return matches_sign(row, sign, text); });
 }
 
+bool is_replaced_balancer_class(std::string_view name) {
+  return matches_any(dependency("load-balancer-class").fields,
+                     std::format("loadBalancerClass={}", name));
+}
+
 const Dependency* recognize_object(const json::Value& object) {
   const std::string name = std::format("{}/{}/{}", json::get_string(object, "kind"),
                                        kube::namespace_of(object), kube::name_of(object));
-  const std::string kind =
-      is_definition(object)
-          ? std::format("{}.{}", json::get_string(object, "spec", "names", "kind"),
-                        json::get_string(object, "spec", "group"))
-          : group_kind_of(object);
+  const std::string defined = defined_kind(object);
+  const std::string kind = defined.empty() ? group_kind_of(object) : defined;
   const std::string addon = std::format("{}/{}", addon_of(object), kube::name_of(object));
   const auto names_it = [&](std::string_view pattern) {
     const auto [names, marker] = cut(pattern, '@');

@@ -1,6 +1,5 @@
 #pragma once
-// The result of `tripod export --check`, and its forms as text and JSON. It has no value of a
-// Secret. Pure.
+// The result of `tripod export --check`, and its text. It has no value of a Secret. Pure.
 
 #include <array>
 #include <cstdint>
@@ -131,6 +130,5 @@ struct Report {
 
 /// Ends with a line end.
 std::string report_text(const Report& report);
-json::Value report_json(const Report& report);
 
 }  // namespace tripod::migration

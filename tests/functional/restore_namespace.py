@@ -167,7 +167,7 @@ def test_what_cannot_be_honoured_is_refused(t):
     lab.refused("the name of one namespace", "restore", "--namespace=")
     lab.refused("has no namespace sho", "restore", lab.file, "--namespace=sho", "--dir", lab.home, env={"KUBECONFIG": ""})
     lab.refused("no such object", "restore", lab.file, "--namespace=shop", "--skip=Job/other")
-    plan = lab.refused("expected yes", "restore", lab.file, "--namespace=shop", "--as=copy").err
+    plan = lab.refused("the answer was not yes", "restore", lab.file, "--namespace=shop", "--as=copy").err
     assert "Deployment.apps: web" in plan and "copy/photos: it gets no data: a backup file" in plan and not get(lab, "namespace/copy"), plan
     shown = lab.tripod("restore", lab.file, "--namespace=shop", "--as=copy", "--dry-run", "--yes", "-o=json").json()
     assert shown["plan"]["action"] in plan and not get(lab, "namespace/copy"), shown

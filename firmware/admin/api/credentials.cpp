@@ -31,17 +31,15 @@ Result<kube::Kubeconfig> read_admin(os::World world, const protocol::CommonOptio
                                     Console& console) {
   const std::vector<std::string> files = files_of(world, options);
   auto config = kube::Kubeconfig::load(world.storage, files, options.context.value_or(""));
-  if (!config && config.error() == ErrorCode::not_found) {
+  if (!config && config.error() == ErrorCode::not_found)
     return fail(ErrorCode::not_found, std::format("{}; {}", config.error().message, expectation));
-  }
   if (!config) return config;
   const auto missing = [&](std::string_view name, std::string_view alternative) {
     return fail(ErrorCode::invalid, std::format("{0}: expected {1}-data, or {1} with a file{2}",
                                                 join(files, ":"), name, alternative));
   };
-  if (config->certificate_authority_data.empty() && !config->insecure_skip_tls_verify) {
+  if (config->certificate_authority_data.empty() && !config->insecure_skip_tls_verify)
     return missing("certificate-authority", "");
-  }
   const bool has_certificate = !config->client_certificate_data.empty();
   if (has_certificate && config->client_key_data.empty()) return missing("client-key", "");
   if (!has_certificate && config->token.empty())

@@ -4,18 +4,15 @@
 
 #include "firmware/claims/objects/clean.h"
 #include "firmware/kube/quota/amounts.h"
+#include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/kube/volumes/class_change.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/kube/volumes/storage_class.h"
-#include "platform/json/items.h"
 
 namespace tripod::operations {
 namespace {
 
-const json::Value* find_by_name(const std::vector<json::Value>& items, std::string_view name) {
-  const auto found = std::ranges::find(items, name, kube::name_of);
-  return found == items.end() ? nullptr : &*found;
-}
+using objects::find_named;
 
 const InventoryEntry* find_by_volume(const Inventory& inventory, std::string_view volume) {
   const auto found = std::ranges::find_if(
@@ -45,7 +42,7 @@ bool can_rebind(const PlannedClaim& claim, const ClaimFacts& facts) {
   if (facts.is_renamed || claim.saved_volume.is_null()) return false;
   const bool is_static =
       kube::annotation(claim.saved_volume, "pv.kubernetes.io/provisioned-by").empty();
-  const json::Value* volume = find_by_name(facts.volumes, kube::name_of(claim.saved_volume));
+  const json::Value* volume = find_named(facts.volumes, kube::name_of(claim.saved_volume));
   if (volume == nullptr) return is_static && claim.saved.kind == Claim::Kind::other;
   const json::Value* holder = json::find(*volume, "spec", "claimRef");
   if (kube::is_deleting(*volume) ||
@@ -131,7 +128,7 @@ Result<> check_no_other_volume(const PlannedClaim& claim, const ClaimFacts& fact
 
 /// Its data may be newer than the backup's.
 void warn_of_old_volume(PlannedClaim& claim, const ClaimFacts& facts) {
-  const json::Value* volume = find_by_name(facts.volumes, kube::name_of(claim.saved_volume));
+  const json::Value* volume = find_named(facts.volumes, kube::name_of(claim.saved_volume));
   if (volume == nullptr || text_at(*volume, "status", "phase") != "Released" ||
       text_at(*volume, "spec", "persistentVolumeReclaimPolicy") != "Delete")
     return;
@@ -157,18 +154,15 @@ void plan_local_volume(PlannedClaim& claim, const ClaimFacts& facts, const std::
 /// The provisioner binds it before its data arrive, so no pod may be waiting for it.
 Result<> plan_replicated_volume(PlannedClaim& claim, const ClaimFacts& facts) {
   json::Value& object = claim.object->object;
-  const json::Value* storage_class = find_by_name(facts.classes, kube::storage_class_of(object));
+  const json::Value* storage_class = find_named(facts.classes, kube::storage_class_of(object));
   if (storage_class == nullptr ||
       text_at(*storage_class, "provisioner") != kube::replicated::driver)
     return refuse("expected a StorageClass \"{}\" with the provisioner {}",
                   kube::storage_class_of(object), kube::replicated::driver);
   for (const json::Value& pod : facts.pods) {
-    for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
-      if (!kube::is_pod_finished(pod) &&
-          text_at(volume, "persistentVolumeClaim", "claimName") == kube::name_of(object))
-        return refuse("the pod {} would mount it before it has its data; stop that first",
-                      kube::name_of(pod));
-    }
+    if (kube::is_user_of_claim(pod, kube::name_of(object)))
+      return refuse("the pod {} would mount it before it has its data; stop that first",
+                    kube::name_of(pod));
   }
   const kube::Quantity capacity =
       kube::amounts_of(json::find(claim.saved_volume, "spec", "capacity"))["storage"];
@@ -189,7 +183,7 @@ void plan_empty_claim(PlannedClaim& claim, const ClaimFacts& facts) {
   if (const json::Value* name = json::find(saved, "spec", "volumeName");
       name != nullptr && claim.saved_volume.is_null() && !facts.is_renamed)
     json::set(claim.object->object, {"spec", "volumeName"}, *name);
-  if (find_by_name(facts.classes, kube::storage_class_of(saved)) == nullptr)
+  if (find_named(facts.classes, kube::storage_class_of(saved)) == nullptr)
     claim.detail += "; it has no StorageClass here, and waits for a PersistentVolume";
 }
 
@@ -242,7 +236,7 @@ Result<PlannedClaim> plan_claim(objects::PlannedObject& object, const json::Valu
   mention_earlier_claim(claim, facts);
   warn_of_old_volume(claim, facts);
   claim.data = ClaimData::restored;
-  claim.has_volume = find_by_name(facts.volumes, volume) != nullptr;
+  claim.has_volume = find_named(facts.volumes, volume) != nullptr;
   kube::set_annotation(object.object, restoring_annotation, facts.backup->time);
   if (claim.saved.kind == Claim::Kind::local) {
     plan_local_volume(claim, facts, volume.empty() ? unused_name : volume);

@@ -1,7 +1,5 @@
 #include "firmware/backup/namespaces/claim_steps.h"
 
-#include <algorithm>
-
 #include "firmware/backup/restore/restore_files.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/objects/clean.h"

@@ -13,12 +13,8 @@
 namespace tripod::operations {
 namespace {
 
+using objects::Action;
 using objects::PlannedObject;
-
-void refuse_object(PlannedObject& object, std::string why) {
-  object.action = objects::Action::refuse;
-  object.notes = {std::move(why)};
-}
 
 Result<> check_skipped(NamespaceRestore& restore, const TextList& skipped) {
   const SavedNamespace& saved = restore.backup.saved;
@@ -72,9 +68,9 @@ Task<Result<objects::Destination>> plan_namespace_objects(NamespaceRestore* rest
     std::ranges::move(objects::ties_to_original(object.object, restore->from),
                       std::back_inserter(object.notes));
     if (objects::manages_namespace(object.object, restore->from))
-      refuse_object(object, "its copy would manage the objects of " + restore->from);
+      object.decide(Action::refuse, "its copy would manage the objects of " + restore->from);
     if (const Result<>& done = renamed[objects::label_of(object.saved)]; !done)
-      refuse_object(object, done.error().message);
+      object.decide(Action::refuse, done.error().message);
   }
   co_return destination;
 }
@@ -110,18 +106,18 @@ Task<Result<>> plan_namespace_claims(NamespaceRestore* restore,
   for (PlannedObject& object : restore->objects) {
     if (object.stage != objects::Stage::claims) continue;
     if (const json::Value* existing = destination->find(object.saved);
-        object.action == objects::Action::omit && existing != nullptr &&
+        object.action == Action::omit && existing != nullptr &&
         !kube::annotation(*existing, restoring_annotation).empty())
-      refuse_object(object,
+      object.decide(Action::refuse,
                     "it exists without its data, and its pods would start on it; to skip it, "
                     "delete it first");
-    if (!object.is_wanted() && object.action != objects::Action::keep) continue;
+    if (!object.is_wanted_or_kept()) continue;
     auto claim = plan_claim(object, destination->find(object.saved), facts,
                             random_volume_name(restore->context->world.entropy));
     if (claim) {
       restore->claims.push_back(std::move(*claim));
     } else {
-      refuse_object(object, claim.error().message);
+      object.decide(Action::refuse, claim.error().message);
     }
   }
   co_return Result<>{};
@@ -212,7 +208,7 @@ Task<Result<>> place_claims(NamespaceRestore* restore) {
     if (claim.restores(Claim::Kind::local))
       placed = co_await place_folders_of(restore, claim.saved.node, others);
     if (claim.restores(Claim::Kind::replicated)) placed = reserve_copies(*restore, claim, holders);
-    if (!placed) refuse_object(*claim.object, placed.error().message);
+    if (!placed) claim.object->decide(Action::refuse, placed.error().message);
   }
   co_return Result<>{};
 }
@@ -249,7 +245,7 @@ Task<Result<>> plan_namespace(NamespaceRestore* restore) {
   CO_TRY(co_await place_claims(restore));
   CO_TRY(co_await objects::try_objects(restore->session.client(), &destination, &restore->objects));
   for (const PlannedObject& object : restore->objects) {
-    if (object.action == objects::Action::refuse)
+    if (object.action == Action::refuse)
       restore->obstacles.push_back(
           std::format("{}: {}", objects::label_of(object.saved), join(object.notes, "; ")));
   }

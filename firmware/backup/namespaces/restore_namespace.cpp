@@ -79,8 +79,7 @@ Task<Result<>> carry_out_plan(NamespaceRestore* restore) {
     // A short Job may be over and cleaned up by now. Another run would start it once more.
     if (!finished && finished.error() == ErrorCode::not_found &&
         objects::kind_name(object.saved) == "Job.batch") {
-      object.action = objects::Action::omit;
-      object.notes = {"it was created, and has been deleted since"};
+      object.decide(objects::Action::omit, "it was created, and has been deleted since");
       continue;
     }
     if (!finished) co_return wrap(objects::label_of(object.saved), finished.error());

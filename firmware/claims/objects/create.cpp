@@ -102,8 +102,7 @@ Task<Result<>> try_objects(kube::Client client, const Destination* destination,
       unanswered.insert(kind_name(object));
       planned.notes.push_back("its kind could not be checked: " + answer.error().message);
     } else if (is_final_refusal(planned, answer.error())) {
-      planned.action = Action::refuse;
-      planned.notes = {answer.error().message};
+      planned.decide(Action::refuse, answer.error().message);
       if (is_elsewhere)
         planned.notes.push_back(std::format(
             "it was tried in {}; if other rules hold in {}, create that namespace first",
@@ -137,8 +136,8 @@ Task<Result<json::Value>> create_object(kube::Client client, PlannedObject* plan
     });
     if (!stored) co_return stored;
     if (planned->action == Action::create && !is_unfinished(*stored) && !was_blank) {
-      planned->action = Action::keep;
-      planned->notes = {"something else has created it meanwhile, and it is left as it is"};
+      planned->decide(Action::keep,
+                      "something else has created it meanwhile, and it is left as it is");
       co_return stored;
     }
   }

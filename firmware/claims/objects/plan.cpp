@@ -113,8 +113,7 @@ PlannedObject plan_object(const json::Value& object, std::span<const json::Value
                           const Destination& destination, std::span<const std::string> skipped) {
   PlannedObject planned{.saved = object, .stage = stage_of(object)};
   const auto decided = [&](Action action, std::string_view why) {
-    planned.action = action;
-    planned.notes.emplace_back(why);
+    planned.decide(action, std::string(why));
     return std::move(planned);
   };
   if (is_derived(object, saved)) return decided(Action::derive, "the cluster makes it as needed");
@@ -165,6 +164,11 @@ kube::Resource ServedKind::resource() const {
 const json::Value* Destination::find(const json::Value& saved) const {
   const auto found = existing.find(identity_of(saved));
   return found == existing.end() ? nullptr : &found->second;
+}
+
+const json::Value* find_named(std::span<const json::Value> items, std::string_view name) {
+  const auto found = std::ranges::find(items, name, kube::name_of);
+  return found == items.end() ? nullptr : &*found;
 }
 
 std::string kind_name(const json::Value& object) {

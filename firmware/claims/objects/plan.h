@@ -69,8 +69,16 @@ struct PlannedObject {
   bool is_edited = false;               // by hand, so an unknown field is a mistake
 
   bool is_wanted() const { return action == Action::create || action == Action::finish; }
+  bool is_wanted_or_kept() const { return is_wanted() || action == Action::keep; }
+  /// The reason replaces its notes.
+  void decide(Action decided, std::string why) {
+    action = decided;
+    notes = {std::move(why)};
+  }
 };
 
+/// Null if there is none.
+const json::Value* find_named(std::span<const json::Value> items, std::string_view name);
 /// "Deployment.apps", or "Secret".
 std::string kind_name(const json::Value& object);
 /// "Deployment.apps/web".

@@ -133,9 +133,7 @@ void add_pool(const Source& source, bool has_ingress, Findings& findings, Argume
     const json::Value& service = source.objects[index];
     const bool has_other_class =
         json::find(service, "spec", "loadBalancerClass") != nullptr &&
-        !matches_any(dependency("load-balancer-class").fields,
-                     std::format("loadBalancerClass={}",
-                                 json::get_string(service, "spec", "loadBalancerClass")));
+        !is_replaced_balancer_class(json::get_string(service, "spec", "loadBalancerClass"));
     if (json::get_string(service, "spec", "type") != "LoadBalancer" || has_other_class) continue;
     for (const std::string_view address : load_balancer_addresses(service)) {
       const auto ip = kube::parse_ip(address);

@@ -69,7 +69,7 @@ Command check_source_cluster(Context* context, protocol::Export request) {
     report.not_saved.push_back({each.what, each.reason});
   for (const ExportOmission& each : source.unreadable)
     report.not_checked.push_back({each.what, each.reason});
-  Output output{migration::report_text(report), migration::report_json(report)};
+  Output output{migration::report_text(report), json::write_fields(report)};
 
   TextList obstacles;
   Plan plan{.action =
@@ -122,7 +122,7 @@ Result<Output> check_manifest_paths(os::Storage& storage, const TextList& paths)
     return refuse("found no manifests in {}", join(paths, ", "));
   migration::Report report = migration::check_manifests(reader.files);
   std::ranges::move(reader.unread, std::back_inserter(report.not_checked));
-  return Output{migration::report_text(report), migration::report_json(report)};
+  return Output{migration::report_text(report), json::write_fields(report)};
 }
 
 }  // namespace tripod::operations::exporting

@@ -9,6 +9,7 @@
 #include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/kube/volumes/shared_claims.h"
+#include "firmware/migration/objects/volumes.h"
 #include "firmware/migration/objects/workloads.h"
 #include "firmware/migration/transfer/pod_manifest.h"
 #include "platform/base/check.h"
@@ -42,6 +43,13 @@ const json::Value& find_named(Objects cluster, const kube::Resource& resource,
   return absent;
 }
 
+/// A null value if there is none.
+const json::Value& find_by_uid(Objects cluster, std::string_view uid) {
+  static const json::Value absent;
+  const auto found = std::ranges::find(cluster, uid, kube::uid_of);
+  return found == cluster.end() ? absent : *found;
+}
+
 const json::Value& volume_of(Objects cluster, const json::Value& claim) {
   return find_named(cluster, resources::volumes, {}, json::get_string(claim, "spec", "volumeName"));
 }
@@ -60,8 +68,7 @@ bool is_node_ready(const json::Value& node) {
 
 /// Ends with a slash. Empty unless the volume is a folder of a node.
 std::string node_folder_of(const json::Value& volume) {
-  std::string path(json::get_string(volume, "spec", "hostPath", "path"));
-  if (path.empty()) path = json::get_string(volume, "spec", "local", "path");
+  const std::string path(migration::node_path_of(volume));
   return path.empty() || path.ends_with('/') ? path : path + "/";
 }
 
@@ -73,25 +80,12 @@ bool is_reachable_from(const json::Value& volume, const json::Value& node) {
   return kube::allows_node(json::find(volume, "spec", "nodeAffinity", "required"), node);
 }
 
-std::optional<int> ordinal_after(std::string_view prefix, std::string_view name) {
-  return name.starts_with(prefix) ? to_number<int>(name.substr(prefix.size())) : std::nullopt;
-}
-
 /// `pod` may be a template.
 bool disturbs_copy(const json::Value& pod, const GroupedClaim& claim) {
   return std::ranges::any_of(json::items_of(pod, "spec", "volumes"), [&](const auto& volume) {
     return claim_of(volume) == claim.name &&
            (claim.is_exclusive || kube::writes_to_volume(pod, json::get_string(volume, "name")));
   });
-}
-
-/// The ordinal of the pod for which the StatefulSet has made the claim.
-std::optional<int> ordinal_of_claim(const json::Value& set, const GroupedClaim& claim) {
-  for (const json::Value& each : json::items_of(set, "spec", "volumeClaimTemplates")) {
-    const std::string prefix = std::format("{}-{}-", kube::name_of(each), kube::name_of(set));
-    if (const auto ordinal = ordinal_after(prefix, claim.name)) return ordinal;
-  }
-  return std::nullopt;
 }
 
 /// The uids of the workloads that write to the claim, whose pods may be missing just now. Replicas
@@ -107,7 +101,7 @@ std::set<std::string> writers_of(Objects cluster, std::string_view name_space,
     if (pod == nullptr || json::get_string(*pod, "spec", "restartPolicy") != "Always" ||
         kube::is_pod_finished(object) || is_a(object, resources::replica_sets))
       continue;
-    if (disturbs_copy(*pod, claim) || ordinal_of_claim(object, claim))
+    if (disturbs_copy(*pod, claim) || migration::ordinal_of_claim(object, claim.name))
       writers.emplace(pod == &object ? kube::controller_uid(object) : kube::uid_of(object));
   }
   writers.erase("");
@@ -204,7 +198,7 @@ Result<ReaderPlan> plan_reader(Objects cluster, const ClaimGroup& group,
     if (pod == nullptr) continue;
     const bool is_user = pod == &object && kube::is_user_of_claim(object, claim.name);
     if (is_user && !node_of(object).empty()) in_use.insert(node_of(object));
-    if (reader.user.is_null() && ordinal_of_claim(object, claim)) {
+    if (reader.user.is_null() && migration::ordinal_of_claim(object, claim.name)) {
       const std::string suffix = std::format("-{}-", kube::name_of(object));
       reader.user = user_of(*pod, claim.name.substr(0, claim.name.rfind(suffix)));
     }
@@ -246,10 +240,10 @@ Result<> check_controller(Objects cluster, const json::Value& pod) {
     return fail(ErrorCode::unavailable, std::format("the pod {} of the {} {} has not finished",
                                                     name, controller->kind, controller->name));
   if (controller->api_version.contains('.')) return {};
-  const auto owner = std::ranges::find(cluster, controller->uid, kube::uid_of);
-  if (owner == cluster.end() || kube::is_deleting(*owner))
+  const json::Value& owner = find_by_uid(cluster, controller->uid);
+  if (owner.is_null() || kube::is_deleting(owner))
     return refuse("nothing would start the pod {} again", name);
-  if (!json::get_string(*owner, "spec", "template", "spec", "nodeName").empty())
+  if (!json::get_string(owner, "spec", "template", "spec", "nodeName").empty())
     return refuse(
         "the pod {} would start again at once, because its template has a nodeName instead of a "
         "nodeSelector",
@@ -335,7 +329,7 @@ json::Array held_selectors(Objects cluster, const ClaimGroup& group) {
     const json::Value* pod = migration::pod_of(object);
     if (pod == nullptr || kube::is_pod_finished(object) || is_of_transfer(object)) continue;
     for (const GroupedClaim& claim : group.claims) {
-      if (const auto ordinal = ordinal_of_claim(object, claim)) {
+      if (const auto ordinal = migration::ordinal_of_claim(object, claim.name)) {
         json::Value selector;
         json::set(selector, {"matchLabels", "statefulset.kubernetes.io/pod-name"},
                   json::Value(std::format("{}-{}", kube::name_of(object), *ordinal)));
@@ -351,13 +345,6 @@ json::Array held_selectors(Objects cluster, const ClaimGroup& group) {
     }
   }
   return selectors;
-}
-
-/// A null value if there is none.
-const json::Value& find_by_uid(Objects cluster, std::string_view uid) {
-  static const json::Value absent;
-  const auto found = std::ranges::find(cluster, uid, kube::uid_of);
-  return found == cluster.end() ? absent : *found;
 }
 
 bool is_workload_back(const kube::OwnerReference& controller, Objects earlier, Objects now) {
@@ -471,13 +458,13 @@ Result<CopyPlan> plan_copy(Objects cluster, const ClaimGroup& group) {
 
 Result<> check_start_order(Objects cluster, const CopyPlan& plan) {
   for (const json::Value& pod : plan.stopped) {
-    const auto set = std::ranges::find(cluster, kube::controller_uid(pod), kube::uid_of);
-    if (set == cluster.end() || !is_a(*set, resources::stateful_sets) ||
-        json::get_string(*set, "spec", "podManagementPolicy") == "Parallel")
+    const json::Value& set = find_by_uid(cluster, kube::controller_uid(pod));
+    if (!is_a(set, resources::stateful_sets) ||
+        json::get_string(set, "spec", "podManagementPolicy") == "Parallel")
       continue;
-    const std::string prefix = std::format("{}-", kube::name_of(*set));
-    const int own = ordinal_after(prefix, kube::name_of(pod)).value_or(0);
-    for (auto i = json::get_int(*set, "spec", "ordinals", "start").value_or(0); i < own; ++i) {
+    const std::string prefix = std::format("{}-", kube::name_of(set));
+    const int own = to_number<int>(split(kube::name_of(pod), '-').back()).value_or(0);
+    for (auto i = json::get_int(set, "spec", "ordinals", "start").value_or(0); i < own; ++i) {
       const std::string name = prefix + std::to_string(i);
       const json::Value& earlier =
           find_named(cluster, resources::pods, kube::namespace_of(pod), name);
@@ -530,7 +517,7 @@ Plan describe_copy(const ClaimGroup& group, const CopyPlan& copy) {
     plan.losses.push_back(
         {.kind = LossKind::files,
          .subject = key,
-         .board = std::string(json::get_string(pod, "spec", "nodeName")),
+         .board = std::string(node_of(pod)),
          .text = std::format("the temporary volumes of the pod {}: {}", key, join(lost, ", "))});
   }
   if (std::ranges::contains(copy.held, json::Value(json::Object())))

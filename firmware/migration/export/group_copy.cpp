@@ -59,9 +59,7 @@ json::Value GroupCopy::hold_manifest() const {
 
 Task<Result<>> GroupCopy::check_admission(json::Value manifest) const {
   TransferPod pod(context_, environment_.session, std::move(manifest));
-  Result<> admitted = co_await pod.check_admission();
-  CO_TRY(co_await pod.remove());
-  co_return admitted;
+  co_return co_await pod.check_admission();
 }
 
 Task<Result<json::Value>> GroupCopy::reader_manifest(std::size_t index) const {

@@ -106,13 +106,9 @@ void select_namespaces(std::vector<json::Value>& all, std::span<const std::strin
   }
   std::erase_if(all, [&](const json::Value& object) {
     if (belongs_to(object, namespaces)) return false;
-    const std::string kind = objects::kind_name(object);
-    if (kind == "ClusterRole.rbac.authorization.k8s.io")
+    if (objects::kind_name(object) == "ClusterRole.rbac.authorization.k8s.io")
       return !bound_roles.contains(kube::name_of(object));
-    return kind != "CustomResourceDefinition.apiextensions.k8s.io" ||
-           !used_kinds.contains(std::format("{}.{}",
-                                            json::get_string(object, "spec", "names", "kind"),
-                                            json::get_string(object, "spec", "group")));
+    return !used_kinds.contains(migration::defined_kind(object));
   });
 }
 

@@ -7,7 +7,7 @@
 
 #include "firmware/admin/context.h"
 #include "firmware/migration/folder/export_index.h"
-#include "firmware/migration/transfer/archive_summary.h"
+#include "firmware/migration/transfer/archive_inspector.h"
 #include "platform/linux/files/locked_folder.h"
 
 namespace tripod::operations {

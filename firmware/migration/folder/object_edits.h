@@ -9,8 +9,7 @@
 namespace tripod::operations {
 
 struct ObjectEdits {
-  std::set<std::string>
-      outdated;  // the identities of the objects whose file has changed or is gone
+  std::set<std::string> outdated;            // the objects whose file has changed or is gone
   std::map<std::string, std::string> texts;  // of the changed and the new files, by path
 };
 

@@ -6,6 +6,7 @@
 #include "firmware/claims/objects/clean.h"
 #include "firmware/migration/classify.h"
 #include "firmware/migration/folder/export_index.h"
+#include "firmware/migration/objects/workloads.h"
 #include "firmware/migration/storage.h"
 #include "platform/http/message.h"
 
@@ -78,9 +79,7 @@ std::map<std::string, ObjectFile> plan_object_files(std::span<const json::Value>
     empty_cluster.kinds[objects::versioned_kind(object)] = {
         std::string(json::get_string(object, "apiVersion")), "",
         !kube::namespace_of(object).empty()};
-    if (objects::kind_name(object) == "CustomResourceDefinition.apiextensions.k8s.io")
-      custom_kinds.insert(std::format("{}.{}", json::get_string(object, "spec", "names", "kind"),
-                                      json::get_string(object, "spec", "group")));
+    custom_kinds.insert(migration::defined_kind(object));
   }
   const std::set<std::string> unportable = find_unportable(saved);
   std::map<std::string, ObjectFile> files;

@@ -85,9 +85,7 @@ Task<Result<>> check_claim_data(Run* run) {
         run->plan.find("Namespace", kube::namespace_of(claim.object->saved));
     if (name_space != nullptr && name_space->is_wanted()) continue;
     TransferPod pod(*run->context, run->session, writer_pod(*run, claim));
-    const Result<> admitted = co_await pod.check_admission();
-    CO_TRY(co_await pod.remove());
-    if (!admitted)
+    if (const Result<> admitted = co_await pod.check_admission(); !admitted)
       run->plan.obstacles.push_back(std::format("{}: {}", objects::identity_of(claim.object->saved),
                                                 admitted.error().message));
   }

@@ -37,7 +37,7 @@ std::vector<WorkloadState> ready_in_source(const Plan& plan) {
   std::vector<WorkloadState> states;
   for (const PlannedObject& object : plan.objects) {
     const std::string kind = objects::kind_name(object.saved);
-    if ((!object.is_wanted() && object.action != Action::keep) || kind == "Job.batch") continue;
+    if (!object.is_wanted_or_kept() || kind == "Job.batch") continue;
     std::int64_t count = ready_pods[std::string(kube::uid_of(object.saved))];
     if (migration::pod_of(object.saved) != nullptr)
       count = json::get_int(object.saved, "status", "readyReplicas").value_or(count);
@@ -116,8 +116,7 @@ Task<Result<>> check_addresses(Run* run) {
   std::vector<std::string> ingresses;
   for (const PlannedObject& object : run->plan.objects) {
     const bool is_ingress = objects::kind_name(object.saved) == "Ingress.networking.k8s.io";
-    if ((!object.is_wanted() && object.action != Action::keep) ||
-        (!is_ingress && !has_balancer_address(object.saved)))
+    if (!object.is_wanted_or_kept() || (!is_ingress && !has_balancer_address(object.saved)))
       continue;
     const json::Value stored =
         CO_TRY(co_await objects::find_stored(run->client, object.kind, &object.saved));

@@ -85,7 +85,7 @@ std::string list_left_out(const Plan& plan) {
 std::string list_notes(const Plan& plan) {
   std::map<std::string, std::vector<std::string>> by_note;
   for (const PlannedObject& object : plan.objects) {
-    if (!object.is_wanted() && object.action != Action::keep) continue;
+    if (!object.is_wanted_or_kept()) continue;
     for (const std::string& note : object.notes)
       by_note[note].push_back(objects::identity_of(object.saved));
   }

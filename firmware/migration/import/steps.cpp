@@ -41,8 +41,8 @@ class Steps {
                                 {"the new namespaces enforce their Pod Security levels only when "
                                  "an import has filled the claims"});
     CO_TRY(co_await create_all(Phase::definitions));
-    CO_TRY(
-        co_await set_pod_security(&PlannedObject::object));  // an earlier run may have set another
+    // An earlier run may have set another level.
+    CO_TRY(co_await set_pod_security(&PlannedObject::object));
     CO_TRY(co_await await_definitions());
     CO_TRY(co_await create_all(Phase::configuration));
     for (ClaimImport& claim : plan_.claims) {
@@ -275,8 +275,7 @@ class Steps {
       if (finished) continue;
       if (finished.error() != ErrorCode::not_found)
         co_return wrap(objects::identity_of(object.saved), finished.error());
-      object.action = Action::omit;
-      object.notes = {"it was created, and has been deleted since"};
+      object.decide(Action::omit, "it was created, and has been deleted since");
     }
     co_return Result<>{};
   }

@@ -5,9 +5,9 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/migration/objects/workloads.h"
+#include "platform/archive/small_tar.h"
 #include "platform/base/encoding/base64.h"
 #include "platform/base/text.h"
-#include "platform/http/gzip.h"
 #include "platform/json/items.h"
 
 namespace tripod::migration {
@@ -17,15 +17,9 @@ constexpr json::Limits release_limits{.bytes_max = std::size_t{32} * 1024 * 1024
 
 /// Helm stores base64 of gzip of JSON, which the Secret encodes once more.
 json::Value unpack_release(std::string_view stored) {
-  http::GzipReader reader;
-  reader.add(from_base64(from_base64(stored).value_or("")).value_or(""));
-  Bytes text;
-  while (text.size() <= release_limits.bytes_max) {
-    const auto piece = reader.next();
-    if (!piece || piece->empty()) break;
-    text += *piece;
-  }
-  return json::parse(text, release_limits).value_or(json::Value());
+  const auto text = archive::gunzip(from_base64(from_base64(stored).value_or("")).value_or(""),
+                                    release_limits.bytes_max);
+  return json::parse(text.value_or(""), release_limits).value_or(json::Value());
 }
 
 std::vector<ChartReference> charts_of_application(const json::Value& application) {

@@ -5,6 +5,7 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/kube/pods/pod_references.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::migration {
@@ -31,8 +32,10 @@ std::string group_kind_of(const json::Value& object) {
   return kube::kind_of(object).group_kind().to_string();
 }
 
-bool is_definition(const json::Value& object) {
-  return group_kind_of(object) == "CustomResourceDefinition.apiextensions.k8s.io";
+std::string defined_kind(const json::Value& object) {
+  if (group_kind_of(object) != "CustomResourceDefinition.apiextensions.k8s.io") return {};
+  return std::format("{}.{}", json::get_string(object, "spec", "names", "kind"),
+                     json::get_string(object, "spec", "group"));
 }
 
 std::string object_id(std::string_view group_kind, std::string_view name_space,
@@ -57,6 +60,16 @@ bool is_made_by_workload(const json::Value& object) {
   if (pod_of(object) == nullptr && group_kind_of(object) != "ControllerRevision.apps") return false;
   const auto controller = kube::controller_of(object);
   return controller && has_pod_template(controller->api_version, controller->kind);
+}
+
+std::optional<int> ordinal_of_claim(const json::Value& set, std::string_view claim) {
+  for (const json::Value& each : json::items_of(set, "spec", "volumeClaimTemplates")) {
+    const std::string prefix = std::format("{}-{}-", kube::name_of(each), kube::name_of(set));
+    if (!claim.starts_with(prefix)) continue;
+    if (const auto ordinal = to_number<int>(claim.substr(prefix.size())); ordinal >= 0)
+      return ordinal;
+  }
+  return std::nullopt;
 }
 
 bool selects(const json::Object* labels, const json::Value& workload) {

@@ -2,6 +2,7 @@
 // Reads what objects are, and what workloads run and refer to. An object may have any shape,
 // because no server has validated a manifest. Pure.
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,7 +17,8 @@ std::pair<std::string_view, std::string_view> cut(std::string_view text, char se
 
 /// "Deployment.apps", or "Secret".
 std::string group_kind_of(const json::Value& object);
-bool is_definition(const json::Value& object);
+/// The group and kind that a CustomResourceDefinition defines. Empty for any other object.
+std::string defined_kind(const json::Value& object);
 /// "Deployment.apps/shop/web", or "Namespace//shop".
 std::string object_id(std::string_view group_kind, std::string_view name_space,
                       std::string_view name);
@@ -26,6 +28,8 @@ std::string object_id(const json::Value& object);
 const json::Value* pod_of(const json::Value& object);
 /// Whether a built-in workload has made it, as a Deployment makes ReplicaSets.
 bool is_made_by_workload(const json::Value& object);
+/// The ordinal of the pod for which a StatefulSet makes the claim of that name.
+std::optional<int> ordinal_of_claim(const json::Value& set, std::string_view claim);
 /// Whether the workload's pods have all these labels. No labels select nothing.
 bool selects(const json::Object* labels, const json::Value& workload);
 /// The image's name without tag and digest.

@@ -4,7 +4,7 @@
 // A script for a claim takes the claim's folder as $1. It prints its result as the last line of
 // stderr, because stdout may carry an archive. The lines before it are warnings.
 
-#include "firmware/migration/transfer/archive_summary.h"
+#include "firmware/migration/transfer/archive_inspector.h"
 #include "firmware/migration/transfer/transfer_pod.h"
 
 namespace tripod::operations {

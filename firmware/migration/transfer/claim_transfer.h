@@ -3,7 +3,7 @@
 // transfer pod that has mounted the claim. All functions retry after a broken connection, and
 // their errors name the claim. Loop thread only.
 
-#include "firmware/migration/transfer/archive_summary.h"
+#include "firmware/migration/transfer/archive_inspector.h"
 #include "firmware/migration/transfer/transfer_pod.h"
 
 namespace tripod::operations {

@@ -18,7 +18,7 @@ struct TransferTools {
 /// The remedy for an image that cannot do the transfer.
 ErrorDetails choose_other_image();
 
-/// remove() must be awaited before it dies, also after a failure.
+/// Once create() was called, remove() must be awaited before it dies, also after a failure.
 class TransferPod {
  public:
   /// `manifest` is from transfer_pod_manifest(). `context` outlives this.

@@ -72,21 +72,23 @@ class Deployer {
                        kube::name_of(object), own, *request_.name_space);
     }
     DeployedObject added{std::move(object), *kind};
-    const auto identity = [](const DeployedObject& each) {
-      return objects::identity_of(each.object);
-    };
-    if (std::ranges::contains(manifest_, identity(added), identity))
+    if (std::ranges::contains(manifest_, added.identity(), &DeployedObject::identity))
       co_return refuse({.field = "FILE"}, "the manifest has {} twice", added.label());
     added.stored = CO_TRY(co_await objects::find_stored(client_, *kind, &added.object));
     manifest_.push_back(std::move(added));
     co_return Result<>{};
   }
 
-  /// Names where it has looked, because the objects may be in another namespace.
-  std::string describe_absence() const {
+  std::set<std::string> namespaces() const {
     std::set<std::string> names;
     for (const DeployedObject& each : manifest_) names.emplace(kube::namespace_of(each.object));
     names.erase("");
+    return names;
+  }
+
+  /// Names where it has looked, because the objects may be in another namespace.
+  std::string describe_absence() const {
+    const std::set<std::string> names = namespaces();
     if (names.empty()) return "There is nothing to delete.\n";
     return printable(std::format("There is nothing to delete. The objects are not in the "
                                  "namespace{} {}.",
@@ -96,13 +98,9 @@ class Deployer {
 
   Task<Result<>> add_namespaces() {
     const auto is_namespace = [](const DeployedObject& each) { return each.is_a("Namespace"); };
-    std::set<std::string> names;
-    for (const DeployedObject& each : manifest_) names.emplace(kube::namespace_of(each.object));
-    for (const DeployedObject& each : manifest_) {
-      if (is_namespace(each)) names.erase(std::string(kube::name_of(each.object)));
-    }
-    names.erase("");
-    for (const std::string& name : names) {
+    for (const std::string& name : namespaces()) {
+      if (std::ranges::contains(manifest_, "Namespace/" + name, &DeployedObject::identity))
+        continue;
       CO_TRY(co_await add(kube::make_object({"", "v1", "Namespace"}, {}, name)));
       if (!manifest_.back().stored.is_null()) manifest_.pop_back();
     }

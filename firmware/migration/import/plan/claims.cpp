@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <format>
 
-#include "firmware/admin/context.h"
+#include "firmware/admin/errors.h"
+#include "firmware/admin/text.h"
 #include "firmware/claims/objects/clean.h"
 #include "firmware/claims/volumes/class_change_plan.h"
 #include "firmware/kube/match/node_fit.h"
@@ -360,10 +361,10 @@ void plan_volume(Planner& planner, PlannedObject& volume) {
     return claim.second.volume == kube::name_of(volume.saved) &&
            claim.second.data != migration::ClaimData::unbound;
   });
-  if (had_claim) return decide(volume, Action::derive, "its claim does not need it");
+  if (had_claim) return volume.decide(Action::derive, "its claim does not need it");
   if (!text_at(volume.saved, "spec", "claimRef", "uid").empty() ||
       !kube::annotation(volume.saved, "pv.kubernetes.io/provisioned-by").empty())
-    decide(volume, Action::omit, "it had no claim any more, and its files were not saved");
+    volume.decide(Action::omit, "it had no claim any more, and its files were not saved");
 }
 
 /// A StatefulSet or an operator would make an empty claim in place of one that is left out.
@@ -383,13 +384,11 @@ void check_skipped_claim(Planner& planner, const json::Value& claim) {
 
 void plan_claims(Planner& planner) {
   for (PlannedObject& object : planner.plan.objects) {
-    if (object.stage != objects::Stage::claims ||
-        (!object.is_wanted() && object.action != Action::keep))
-      continue;
+    if (object.stage != objects::Stage::claims || !object.is_wanted_or_kept()) continue;
     if (Result<ClaimImport> claim = ClaimPlanner(planner, object).plan()) {
       planner.plan.claims.push_back(std::move(*claim));
     } else {
-      decide(object, Action::refuse, claim.error().message);
+      object.decide(Action::refuse, claim.error().message);
     }
   }
   for (PlannedObject& object : planner.plan.objects) {

@@ -71,7 +71,7 @@ void suspend_appliers(Planner& planner, const NameMap& reinstalls) {
     threats[identity].insert(std::format("install {} again", components));
   for (PlannedObject& object : planner.plan.objects) {
     const auto found = threats.find(objects::identity_of(object.saved));
-    if (found == threats.end() || (!object.is_wanted() && object.action != Action::keep)) continue;
+    if (found == threats.end() || !object.is_wanted_or_kept()) continue;
     const std::string threat = join(found->second, ", and ");
     if (const json::Value* existing = planner.target.destination.find(object.saved);
         existing != nullptr && suspended(*existing) != *existing) {

@@ -1,7 +1,6 @@
 // When each object is created, and what it must have by then.
 
 #include <algorithm>
-#include <format>
 
 #include "firmware/kube/match/selector.h"
 #include "firmware/migration/import/plan/planner.h"
@@ -35,9 +34,7 @@ Definitions definitions_of(const Planner& planner) {
   for (const json::Value& object : planner.source.objects) {
     if (objects::kind_name(object) != definition_kind) continue;
     const json::Value* existing = planner.target.destination.find(object);
-    definitions[std::format("{}.{}", json::get_string(object, "spec", "names", "kind"),
-                            json::get_string(object, "spec", "group"))] =
-        existing != nullptr ? existing : &object;
+    definitions[migration::defined_kind(object)] = existing != nullptr ? existing : &object;
   }
   return definitions;
 }

@@ -6,7 +6,8 @@
 #include <list>
 #include <ranges>
 
-#include "firmware/admin/context.h"
+#include "firmware/admin/errors.h"
+#include "firmware/admin/text.h"
 #include "firmware/claims/objects/clean.h"
 #include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/volumes/claim_hold.h"
@@ -37,7 +38,7 @@ bool needs_board(const ClaimImport* claim) {
 bool will_have_pods(const PlannedObject& object) {
   if (migration::pod_of(object.saved) == nullptr || objects::is_finished_job(object.saved))
     return false;
-  if (object.is_wanted() || object.action == Action::keep) return true;
+  if (object.is_wanted_or_kept()) return true;
   const auto owner = kube::controller_of(object.saved);
   return owner && owner->api_version.contains('.') && !kube::is_pod_finished(object.saved);
 }
@@ -233,8 +234,8 @@ void order_nested_folders(Planner& planner) {
         continue;
       claim.is_nested = has_only_imported_files(outer, planner.target);
       if (outer.old_node != claim.old_node && !outer.old_node.empty() && !claim.old_node.empty())
-        decide(
-            *claim.object, Action::refuse,
+        claim.object->decide(
+            Action::refuse,
             std::format(
                 "it would share {} on {} with {}, which was on another node; use --node or --class",
                 claim.host_path, claim.board, outer.key));
@@ -261,9 +262,9 @@ void place_claims(Planner& planner) {
   groups.sort([](const Group& left, const Group& right) { return left.rank < right.rank; });
   Spread placed;
   for (const Group& group : groups) {
+    PlannedObject* first = (*std::ranges::find_if(group.claims, needs_board))->object;
     if (const Result<> done = place_group(planner.target, group, placed); !done)
-      decide(*(*std::ranges::find_if(group.claims, needs_board))->object, Action::refuse,
-             done.error().message + advice_on_sizes(planner, group));
+      first->decide(Action::refuse, done.error().message + advice_on_sizes(planner, group));
   }
   order_nested_folders(planner);
   for (PlannedObject& object : planner.plan.objects) {

@@ -117,7 +117,7 @@ void check_backends(Planner& planner, PlannedObject& object) {
     const PlannedObject* service = planner.plan.find("Service", key);
     if ((service == nullptr || !service->is_wanted()) &&
         !std::ranges::contains(planner.target.destination.addresses.services, key, kube::key_of))
-      decide(object, Action::omit, std::format("its Service {} is not imported", key));
+      object.decide(Action::omit, std::format("its Service {} is not imported", key));
   }
 }
 
@@ -127,7 +127,7 @@ void check_namespace(Planner& planner, PlannedObject& object) {
       planner.target.destination.find(kube::make_object({"", "v1", "Namespace"}, {}, name)) !=
           nullptr)
     return;
-  decide(object, Action::refuse, "neither the folder nor the cluster has its namespace");
+  object.decide(Action::refuse, "neither the folder nor the cluster has its namespace");
 }
 
 }  // namespace
@@ -189,27 +189,17 @@ std::vector<std::string> obstacles_of(const Plan& plan) {
   return all;
 }
 
-Result<NameMap> parse_mapping(std::string_view flag,
+Result<NameMap> parse_mapping(const std::string& flag,
                               const std::optional<protocol::TextList>& items) {
   NameMap mapping;
   for (const std::string& item : items.value_or(protocol::TextList())) {
     const auto parts = split(item, '=');
     if (parts.size() != 2 || parts[1].empty())
-      return refuse("--{} {}: expected OLD=NEW", flag, item);
+      return refuse({.field = flag}, "{}: expected OLD=NEW", item);
     const bool is_new = mapping.emplace(parts[0], parts[1]).second;
-    if (!is_new) return refuse("--{}: {} is named twice", flag, parts[0]);
+    if (!is_new) return refuse({.field = flag}, "{} is named twice", parts[0]);
   }
   return mapping;
-}
-
-void decide(PlannedObject& object, Action action, std::string why) {
-  object.action = action;
-  object.notes = {std::move(why)};
-}
-
-const json::Value* find_named(std::span<const json::Value> items, std::string_view name) {
-  const auto found = std::ranges::find(items, name, kube::name_of);
-  return found == items.end() ? nullptr : &*found;
 }
 
 }  // namespace tripod::operations::importing

@@ -12,6 +12,7 @@
 namespace tripod::operations::importing {
 
 using objects::Action;
+using objects::find_named;
 using objects::PlannedObject;
 using NameMap = std::map<std::string, std::string, std::less<>>;
 

@@ -43,13 +43,10 @@ void assign_phases(Planner& planner);
 // These are their tools.
 
 /// Parses the OLD=NEW of a flag.
-Result<NameMap> parse_mapping(std::string_view flag,
+Result<NameMap> parse_mapping(const std::string& flag,
                               const std::optional<protocol::TextList>& items);
-void decide(PlannedObject& object, Action action, std::string why);
 /// Records that the object differs from its manifest. Returns `change`, and where to make it too.
 std::string record_change(Planner& planner, const json::Value& object, std::string_view change);
-/// Null if there is none.
-const json::Value* find_named(std::span<const json::Value> items, std::string_view name);
 /// The class of the target that replaces an old one. Empty if the old one should work.
 std::string replacement_class(const Planner& planner, std::string_view name,
                               migration::StorageTarget target);

@@ -102,7 +102,7 @@ Result<> check_names(const Source& source, const protocol::Import& request) {
                                    {"node", request.nodes},
                                    {"class", request.classes},
                                    {"without-data", request.without_data}}) {
-    if (list && list->empty()) return refuse("--{}: expected a value", flag);
+    if (list && list->empty()) return refuse({.field = flag}, "expected a value");
   }
   const auto has = [&](std::string_view kind, std::string_view key) {
     return std::ranges::contains(source.objects, std::format("{}/{}", kind, key),

@@ -36,23 +36,20 @@ struct Reservations {
 };
 
 /// They include those of namespaces that are imported later.
-Reservations reservations_of(const Planner& planner) {
-  const objects::ServiceAddresses& cluster = planner.target.destination.addresses;
-  Reservations reserved;
-  reserved.addresses.insert(cluster.node_addresses.begin(), cluster.node_addresses.end());
-  for (const json::Value& service : cluster.services) {
-    reserved.add(service);
+Reservations saved_reservations(const Source& source) {
+  Reservations saved;
+  for (const json::Value& object : source.objects) {
+    if (objects::kind_name(object) == "Service") saved.add(object);
   }
-  for (const json::Value& object : planner.source.objects) {
-    if (objects::kind_name(object) == "Service") reserved.add(object);
-  }
-  return reserved;
+  return saved;
 }
 
-bool is_replaced_class(std::string_view name) {
-  const migration::Dependency* row = migration::recognize(
-      &migration::Dependency::fields, std::format("loadBalancerClass={}", name));
-  return row != nullptr && row->id == "load-balancer-class";
+Reservations reservations_of(const Planner& planner) {
+  const objects::ServiceAddresses& cluster = planner.target.destination.addresses;
+  Reservations reserved = saved_reservations(planner.source);
+  reserved.addresses.insert(cluster.node_addresses.begin(), cluster.node_addresses.end());
+  for (const json::Value& service : cluster.services) reserved.add(service);
+  return reserved;
 }
 
 bool has_port(const json::Value& service, std::int64_t number) {
@@ -120,10 +117,7 @@ void assign_node_ports(PlannedObject& service, Reservations& reserved,
 
 /// The address that an existing Service has. Empty if a saved one had it.
 std::string lasting_address(const Planner& planner, const json::Value& service) {
-  Reservations saved;
-  for (const json::Value& object : planner.source.objects) {
-    if (objects::kind_name(object) == "Service") saved.add(object);
-  }
+  const Reservations saved = saved_reservations(planner.source);
   const auto present = kube::pool_addresses_of(service);
   return present.empty() || saved.addresses.contains(present.front())
              ? ""
@@ -198,7 +192,7 @@ std::vector<std::string> adapt_service(Planner& planner, json::Value& service) {
   // Only the old cluster's cloud controller would remove it.
   kube::remove_finalizer(service, "service.kubernetes.io/load-balancer-cleanup");
   if (const std::string_view name = json::get_string(service, "spec", "loadBalancerClass");
-      !name.empty() && is_replaced_class(name)) {
+      migration::is_replaced_balancer_class(name)) {
     notes.push_back(
         record_change(planner, service, std::format("it loses its loadBalancerClass {}", name)));
     json::erase(service, {"spec", "loadBalancerClass"});

@@ -5,7 +5,6 @@
 
 #include "firmware/claims/objects/plan.h"
 #include "firmware/migration/objects/workloads.h"
-#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations::importing {
@@ -30,15 +29,10 @@ bool matches_new_pods(const json::Value& rule) {
 }  // namespace
 
 bool mounts_claim(const json::Value& object, std::string_view claim) {
-  const std::size_t slash = claim.find('/');
+  const auto [name_space, name] = migration::cut(claim, '/');
   const json::Value* pod = migration::pod_of(object);
-  if (pod == nullptr || kube::namespace_of(object) != claim.substr(0, slash)) return false;
-  const std::string_view name = claim.substr(slash + 1);
-  for (const json::Value& each : json::items_of(object, "spec", "volumeClaimTemplates")) {
-    const std::string prefix = std::format("{}-{}-", kube::name_of(each), kube::name_of(object));
-    if (name.starts_with(prefix) && to_number<std::uint32_t>(name.substr(prefix.size())))
-      return true;
-  }
+  if (pod == nullptr || kube::namespace_of(object) != name_space) return false;
+  if (migration::ordinal_of_claim(object, name)) return true;
   return std::ranges::any_of(json::items_of(*pod, "spec", "volumes"), [&](const json::Value& each) {
     return json::get_string(each, "persistentVolumeClaim", "claimName") == name;
   });

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "platform/json/fields.h"
 #include "tests/unit/firmware/migration/old_cluster.h"
 
 namespace tripod::migration {
@@ -197,7 +198,7 @@ TEST(Check, prints_no_value_of_a_secret_and_no_control_character) {
   old.add("Secret shop/a\033", "data: {hostPath: '" + to_base64("hunter2@10.43.7.7 pi-1") + "'}");
   const Report report = check_cluster(old.objects);
   EXPECT_EQ(needed_changes(report), (Texts{"old-ranges", "node-names"}));
-  const std::string printed = report_text(report) + json::serialize(report_json(report));
+  const std::string printed = report_text(report) + json::serialize(json::write_fields(report));
   for (const char* hidden : {"hunter2", "10.43.7.7", "pi-1", "\033"})
     EXPECT_FALSE(printed.contains(hidden)) << hidden;
 }
