@@ -46,7 +46,7 @@ Task<Result<BackupSource>> fetch_from_repository(Context* context, OpenTarget* o
   auto repository = std::make_unique<RepositorySource>(std::move(*open->restic), std::move(*backup),
                                                        open->access.repository);
   if (open->access.settings) repository->note_settings(*open->access.settings);
-  co_return BackupSource{name, path, nullptr, "", std::move(repository)};
+  co_return BackupSource{name, path, nullptr, std::move(repository)};
 }
 
 /// Empty if the usual choice is to be made.
@@ -216,7 +216,6 @@ Task<Result<BackupSource>> open_source(Context* context, std::string argument,
   if (open.store) co_await open.store->close();
   if (!source) co_return source;
   source->target = open.access.target;
-  source->arguments = std::format("{} --backup {}", open.access.target, source->label);
   source->passphrase = CO_TRY(passphrase_for(*context, *options, open.access));
   source->backups = std::move(open.backups);
   co_return source;

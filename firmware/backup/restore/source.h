@@ -20,10 +20,9 @@ struct RepositorySource {
 };
 
 struct BackupSource {
-  std::string label;                   // for messages
-  std::string path;                    // of a local file
-  std::unique_ptr<FileSink> download;  // removes that file, if it is a copy
-  std::string arguments = "FILE";      // by which another command takes the same backup
+  std::string label;                                  // for messages
+  std::string path;                                   // of a local file
+  std::unique_ptr<FileSink> download;                 // removes that file, if it is a copy
   std::unique_ptr<RepositorySource> repository = {};  // has the claims then, and the file has none
   std::vector<StoredBackup> backups = {};             // all of its target, the newest first
   std::string passphrase = {};                        // as passphrase_for() gives it
