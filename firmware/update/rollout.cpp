@@ -359,9 +359,7 @@ Task<Result<>> Rollout::wait_for_resyncs() {
     }
     if (!obstacle.empty() && clock_.now() >= began + options_.board_timeout + duration_max) {
       co_return fail(ErrorCode::timeout,
-                     std::format("no further board was updated, after waiting for {}; see `tripod "
-                                 "status`, and run this command again",
-                                 obstacle));
+                     std::format("no further board was updated, after waiting for {}", obstacle));
     }
     if (!obstacle.empty() && std::exchange(said, obstacle) != obstacle)
       options_.say(std::format("waiting for {}; --force goes on without", obstacle));

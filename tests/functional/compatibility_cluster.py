@@ -112,7 +112,7 @@ def test_an_unfinished_set_up_remembers_its_values(t):
         lab.power_on(1)
         console = lab.until("the page is there", Console(lab, lab.address(1)).log_in)
         console.begin("adopt", flags=expected["flags"] | {"virtual-ip": f"{lab.subnet}.9"})
-        assert (message := console.finish("failed")["lines"][-1]).endswith(f"again:\n  virtual-ip: {lab.subnet}.10"), message
+        assert (message := console.finish("failed")["message"]).endswith(f"again:\n  virtual-ip: {lab.subnet}.10."), message
 
 
 def test_the_repository_is_restored_with_the_files_of_its_claims(t):

@@ -39,12 +39,12 @@ def test_adoption(t):
     console.begin("adopt", flags=flags | {"with": lab.address(2)})
     assert "must become a member" in console.finish("failed")["message"]
     console.begin("adopt", flags=flags)
-    assert "nothing was changed" in console.finish("failed", yes=False)["message"] and console.at(2).get("info")["mode"] == "unclaimed"
+    assert "Nothing was changed" in console.finish("failed", yes=False)["message"] and console.at(2).get("info")["mode"] == "unclaimed"
     # Only the board finds that mistake, after it was claimed.
     console.begin("adopt", "apiserver.token-auth-file=/none", flags=flags)
     assert "no such file" in console.finish("failed")["message"]
     console.begin("adopt", flags=flags | {"virtual-ip": f"{lab.subnet}.9", "address": f"{lab.subnet}.21/24", "encrypt-secrets": "true"})
-    assert console.finish("failed")["lines"][-1].endswith(f"again:\n  address: not set\n  encrypt-secrets: not set\n  virtual-ip: {lab.subnet}.10")
+    assert console.finish("failed")["message"].endswith(f"again:\n  address: not set\n  encrypt-secrets: not set\n  virtual-ip: {lab.subnet}.10.")
     job = console.run("adopt", flags=flags | {"with": blank_boards(console, 3)})
     assert job["nextURL"] == f"https://{lab.subnet}.10:6446", job
     assert {each.parent.name for each in lab.boards[0].data.glob("board/console/*/*")} == {"history"}

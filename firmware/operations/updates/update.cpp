@@ -183,7 +183,9 @@ void show_rollout(Console& console, const update::RolloutProgress& now, std::siz
 
 ErrorDetails explain_rollout(const update::RolloutProgress& last, const Error& error) {
   using enum update::RolloutStage;
-  if (last.stage == resyncing) return {.override_flag = "force"};
+  if (last.stage == resyncing)
+    return {.override_flag = "force",
+            .remedies = {remedy::show_status().after("before you run it again")}};
   if (error != ErrorCode::denied || (last.stage != checking && last.stage != offering)) return {};
   return {.field = update_source_field};
 }

@@ -128,7 +128,7 @@ std::string encode_update_head(const UpdateManifest& manifest, BytesView signatu
 Result<std::optional<UpdateHead>> decode_update_head(BytesView begin) {
   if (!begin.starts_with(magic.substr(0, std::min(magic.size(), begin.size())))) {
     return fail(ErrorCode::invalid,
-                "this is no update file; expected one that tools/image --update-key has made");
+                "this is no update file; expected a signed update, or a release's packed image");
   }
   const BytesView head = begin.substr(0, update_head_bytes_max);
   if (const std::size_t end = head.find('\n'); end != BytesView::npos) {
