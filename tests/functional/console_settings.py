@@ -65,7 +65,7 @@ def test_a_mistake_stands_at_its_field(t: Any) -> None:
             ("set", "backup.target", "smb://ada:pw@nas/share", "entered separately"), ("set", "backup.target", "@home", "begin with @"),
             ("set", "backup.tarjet", "/srv", "no such setting"), ("set", "board.nameservers", "router", "IP address"),
             ("set", "balancer.virtual-ip", f"{lab.address(2)}/24", "A board has"), ("set", "node.name", "other", "cannot be changed"),
-            ("set", "outgoing.proxy", "http://ada:***@proxy.test", "password again"), ("set", "alerts.webhook", "ntfy", "such as"),
+            ("set", "outgoing.proxy", "http://ada:***@proxy.test", "the password in place of"), ("set", "alerts.webhook", "ntfy", "such as"),
             ("set", "etcd.quota-backend-bytes", "8", ""), ("set", "apiserver.token-auth-file", "/none", "upload"),
             ("set", "apiserver.enable-admission-plugins", "None", "None"), ("set", "board.ntp-servers", "https://time.test", "a name or"),
             ("files", "outgoing.ca-file", "text", "BEGIN CERTIFICATE"), ("files", "backup.rest-credentials-file", "ada:", "password"),
@@ -93,7 +93,7 @@ def test_the_preview_shows_the_change_and_makes_none(t: Any) -> None:
     assert preview == {"errors": [], "warnings": [], "restarts": ["board-2"], "reboots": [], "absent": []}, preview
     warning, = console.post("settings/preview", set={"services.load-balancer-pool": "192.0.2.200-192.0.2.220"})["warnings"]
     assert "no network of the boards" in warning
-    assert "Nothing was changed" in console.run("config set", "backup.interval=2d", flags={"dry-run": "true"})["message"]
+    assert "would change" in console.run("config set", "backup.interval=2d", flags={"dry-run": "true"})["message"]
     assert lab.boards[1].settings.read_text() == before
 
 
