@@ -1,6 +1,7 @@
 """Backups into a repository of restic, with the files of local-path claims. The tests build on each other."""
 
 import os
+import re
 import shutil
 import threading
 
@@ -148,9 +149,9 @@ def test_data_that_the_server_has_damaged_do_not_count(t):
 
 def test_commands_name_the_claims_that_they_would_lose(t):
     lab = serve(t)
-    named = f"default/wiki: its last good backup is {backups(lab)[0]['name']}"
-    lab.refused(named, "board", "reset", "board-3")
-    lab.refused(named, "disk", "remove", "board-3", "volumes/default")
+    named = rf"default/wiki \(.+B\) on board-3: its last good backup is {backups(lab)[0]['name']}"
+    for words in (["board", "reset", "board-3"], ["disk", "remove", "board-3", "volumes/default"]):
+        assert re.search(named, (done := lab.refused("nothing was changed", *words)).err), done
     assert "no files of default/photos, default/wiki" in lab.tripod("config", "set", "backup.target=/srv", "--dry-run").err
 
 
