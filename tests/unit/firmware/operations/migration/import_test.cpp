@@ -270,7 +270,9 @@ TEST_F(ImportPlan, only_a_held_claim_that_no_pod_has_reached_is_filled_again) {
          "tripod-restore}]}");
   ASSERT_EQ(make(), "");
   EXPECT_EQ(plan.claims[0].outcome, ClaimOutcome::kept);
-  exists(claim, "metadata: {annotations: {tripod.dev/importing: new}}");
+  exists(claim,
+         "metadata: {annotations: {tripod.dev/importing: new, "
+         "volume.kubernetes.io/selected-node: board-2}}");
   ASSERT_EQ(make(), "");
   EXPECT_TRUE(describe_plan(plan, source.index).losses.empty());
 
