@@ -30,7 +30,7 @@ def test_a_copy_takes_nothing_from_its_original(t):
     assert "another machine has the address" in restore_copy(lab, backup, "--virtual-ip", lab.address(2), check=False).err
     assert "A copy needs other ones" in restore_copy(lab, backup, *shared, "--address", f"{lab.address(1)}/24", check=False).err
     assert not (lab.folder / "copy").exists() and len(lab.wait_discovered(3)) == 3
-    assert "the original cluster runs" in restore_copy(lab, backup, *shared).err
+    assert "The original cluster runs" in restore_copy(lab, backup, *shared).err
     copy = operator_of_copy(lab)
     servers = copy.kubectl("get", "endpoints", "kubernetes", "-o", "jsonpath={.subsets[*].addresses[*].ip}").out.split()
     assert servers and set(servers) <= set(spares.split(",")), servers

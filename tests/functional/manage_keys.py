@@ -30,7 +30,7 @@ def test_everything_has_expired_and_no_board_signs(t):
     (lab.home / "admin.conf").write_text(lab.tripod("kubeconfig", "kubernetes-admin", "--group", "system:masters", "--ttl", "12s").out)
     for board in lab.boards:
         shutil.copytree(expiring / f"board-{board.number}", board.data / f"pki/board-{board.number}", dirs_exist_ok=True)
-    lab.until("it has expired", lambda: lab.refused("run `tripod certs renew`", "status"))
+    lab.until("it has expired", lambda: lab.refused("if the clock is right: tripod certs renew", "status"))
     lab.power_on(1, 2, 3)
     lab.until("the servers refuse to start", lambda: all("the certificate expired" in board.log_tail() for board in lab.boards))
     assert "board-1, board-2, board-3" in lab.tripod("certs", "renew").out

@@ -3,6 +3,7 @@
 import base64
 import os
 import re
+import signal
 
 import drills
 from harness import run
@@ -12,12 +13,13 @@ PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 480
 SETTING = "apiserver.encryption-provider-config"
 
 
-def interrupt(lab, starts, *words):
-    """Once the command has begun to restart that many servers."""
+def interrupt(lab, starts, *words, by=signal.SIGKILL):
+    """Once the command has begun to restart that many servers. Returns what it has printed."""
     with lab.background(*words) as command:
         command.wait_for_line("the restarts", lambda _: sum("with the new settings" in each for each in command.lines) >= starts, lab.timeout)
-        command.child.terminate()  # a run in the background of a shell ignores SIGINT
-        assert command.child.wait(lab.timeout) != 0, command.lines
+        command.child.send_signal(by)
+        assert command.child.wait(lab.timeout) == -by, command.lines
+    return command.lines
 
 
 def problems(lab):
@@ -54,6 +56,15 @@ def test_secrets_are_not_rewritten_while_a_board_may_roll_back(t):
     assert lab.tripod("secrets", "rewrite").out.startswith("0 objects rewritten\nAll Secrets are encrypted")
 
 
+def test_an_interrupted_command_ends_its_trial(t):
+    lab = t.cluster
+    # A run in the background of a shell ignores SIGINT.
+    lines = interrupt(lab, 1, "config", "set", "--board", "board-3", "alerts.patience=7m", by=signal.SIGTERM)
+    assert "board-3 has its old settings" in "".join(lines), lines
+    assert lab.status()["boards"][2]["change"] == "" and "7m" not in lab.tripod("config", "get", "alerts.patience").out
+    lab.until("it serves", lambda: lab.kubectl(f"--server=https://{lab.address(3)}:6444", "get", "secrets"))
+
+
 def test_a_misspelt_resource_and_a_repeated_setting_get_a_warning(t):
     lab = t.cluster
     done = lab.tripod(*keys(t, "secrets, configmap, deployment.apps, '*.batch', widgets.example.com, events"), "--dry-run")
@@ -82,7 +93,7 @@ def test_a_backup_keeps_its_passphrase_and_questions_a_name_like_a_command(t):
     lab.refused("has the passphrase", "backup", f"{t.folder}/./words", "--passphrase-file", words, "--yes")
     assert words.read_text() == "a b c"
     done = run(["env", "-C", t.folder, lab.binary, "backup", "ls"], env=lab.environment())
-    assert "warning: writing the file ls;" in done.err and "`tripod backup list`" in done.err, done
+    assert "warning: writing the file ls\n" in done.err and ": tripod backup list" in done.err, done
 
 
 def test_a_repository_as_the_target_of_backup_files_is_a_problem(t):
@@ -103,5 +114,5 @@ def test_a_repository_as_the_target_of_backup_files_is_a_problem(t):
 def test_a_restore_names_the_board_that_is_off(t):
     lab = t.cluster
     lab.cut_power(3)
-    lab.refused("no answer from board-3:", "restore", t.folder / "ls", "--dir", lab.home, "--yes")
+    lab.refused("switch on a board that is only off: board-3", "restore", t.folder / "ls", "--dir", lab.home, "--yes")
     assert "board-3 does not answer, so its encryption keys" in lab.until("a rewrite", lambda: lab.tripod("secrets", "rewrite")).err

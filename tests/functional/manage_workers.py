@@ -90,7 +90,7 @@ def test_settings_reach_the_boards_that_have_them(t):
     assert sorted(lab.tripod("config", "set", "scheduler.leader-elect-retry-period=1s", "--dry-run", "-o=json").json()["changed"]) == [
         "board-1", "board-2", "board-3"]
     assert len(lab.tripod("config", "set", "kubelet.max-pods=50", "--dry-run", "-o=json").json()["changed"]) == 4
-    lab.refused("run `tripod board reset board-2`", "config", "set", "--board", "board-2", "node.witness=true")
+    lab.refused("to change that: tripod board reset board-2", "config", "set", "--board", "board-2", "node.witness=true")
     lab.refused("this board is a worker", "config", "set", "--board", "board-4", "scheduler.leader-elect-retry-period=1s")
     lab.refused("rolled back", "config", "set", "--board", "board-4", f"kubelet.api-server=https://{lab.address(1)}:1", "--timeout", "5s")
     lab.wait_healthy()
@@ -115,7 +115,7 @@ def test_a_worker_is_added_removed_and_replaced(t):
     assert as_worker(t, 5).request("POST", "/tripod/v1/workers/board-5/certificates", {})[0] == 404
     lab.tripod("board", "replace", "board-5", "--yes")
     lab.tripod("board", "reset", "board-5", "--yes")
-    lab.until("it is blank", lambda: lab.refused("name it by --with", "board", "add", "--role", "member", "--yes"))
+    lab.until("it is blank", lambda: lab.refused("name it explicitly", "board", "add", "--role", "member", "--yes"))
     lab.cut_power(5)
     assert roles(lab) == ROLES and "board-5" not in nodes(lab)
 
