@@ -79,7 +79,7 @@ def test_a_mistake_stands_at_its_field(t: Any) -> None:
     assert console.post("settings/preview", set={"node.log-level": "debug"}, boards=["board-9"])["errors"][0]["field"] == "boards"
     console.refused(400, "expected texts", "settings/preview", set={"backup.retention": 3})
     console.begin("config set", "backup.retention=0")
-    check_failure(console, "backup.retention", "Expected a whole number from 1 to 900.")
+    check_failure(console, "backup.retention", "expected a whole number from 1 to 900.")
     lab.refused('[backup] retention = "0": expected a whole number', "config", "set", "backup.retention=0")
 
 
