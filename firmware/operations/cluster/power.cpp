@@ -105,11 +105,11 @@ Task<Result<>> drain_and_request(Context* context, Board board, PowerAction acti
 }
 
 /// Fails if the cluster has changed so much that the reset would lose more than `plan` says.
-Task<Result<>> recheck_reset(Context* context, Board board, Plan plan, Overrides overrides) {
-  const Cluster now = co_await survey(context, Browse::if_missing);
+/// Returns the cluster as it is now.
+Task<Result<Cluster>> recheck_reset(Context* context, Board board, Plan plan, Overrides overrides) {
+  Cluster now = co_await survey(context, Browse::if_missing);
   const Plan current = CO_TRY(plan_reset(now, board, overrides));
-  if (plan.loses(LossKind::cluster_state) || !current.loses(LossKind::cluster_state))
-    co_return Result<>{};
+  if (plan.loses(LossKind::cluster_state) || !current.loses(LossKind::cluster_state)) co_return now;
   co_return refuse({.remedies = {remedy::show_status()}},
                    "{} was not erased: another board has failed meanwhile, so it may have the "
                    "newest copy of the cluster's data",
@@ -123,7 +123,7 @@ Task<Result<>> remove_before_reset(Context* context, const Cluster* cluster, Boa
   context->begin_step(drain_title(board, request->drain));
   CO_TRY(co_await drain(context, cluster, board, request->drain));
   CO_TRY(co_await check_copies_after_drain(context, board.name, request->overrides));
-  // Another board may have failed during the question or the drain.
+  // Another board may have failed during the drain.
   CO_TRY(co_await recheck_reset(context, board, plan, request->overrides));
   context->begin_step(std::format("Removing {} from the cluster", board.name));
   context->begin_work("reset", {board.name + " may have left the cluster, but is not erased",
@@ -240,17 +240,19 @@ Command board_reset(Context* context, protocol::ResetBoard request) {
   }
   if (request.dry_run) co_return dry_run_output(plan);
   CO_TRY(co_await context->confirm(plan));
-  const bool can_remove = is_member && cluster.ready_board(board.name) != nullptr;
+  // Another board may have failed during the question.
+  const Cluster now = CO_TRY(co_await recheck_reset(context, board, plan, request.overrides));
+  const bool can_remove = is_member && now.ready_board(board.name) != nullptr;
   context->console.expect_steps(can_remove ? 3 : 1);
-  if (can_remove) CO_TRY(co_await remove_before_reset(context, &cluster, board, plan, &request));
+  if (can_remove) CO_TRY(co_await remove_before_reset(context, &now, board, plan, &request));
   context->begin_step("Erasing " + board.label());
   CO_TRY(co_await request_power(context, board, PowerAction::reset));
   context->begin_work("reset", {board.label() + " was told to erase itself, which cannot be undone",
                                 {},
                                 {remedy::discover()}});
   // A blank card asks for another address. Any other machine stays where it is.
-  CO_TRY(co_await wait_until(context, board, "has left", [&](const Board& now) {
-    return now.name.empty() && (now.answers() || board.is_card());
+  CO_TRY(co_await wait_until(context, board, "has left", [&](const Board& seen) {
+    return seen.name.empty() && (seen.answers() || board.is_card());
   }));
   CO_TRY(co_await check_not_interrupted());
   co_return Output{board.label() + " is reset, and can be added again as a blank board\n"};
