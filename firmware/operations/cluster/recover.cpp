@@ -117,7 +117,14 @@ Task<Result<Plan>> plan_rejoins(Context* context, const Cluster* cluster,
     const std::string& name = missing[i].name;
     CO_TRY(co_await check_address_free(context, missing[i].address, boards));
     plan.action += std::format("\n  {}: {}", name, describe(boards[i]));
-    if (!boards[i].name.empty()) continue;
+    if (!boards[i].name.empty()) {
+      plan.losses.push_back(
+          {.kind = LossKind::board_data,
+           .subject = name,
+           .board = name,
+           .text = std::format("the copy of the cluster's state on {}, which is set aside", name)});
+      continue;
+    }
     const SoleCopies sole = sole_copies(parse_volumes(reported_volumes(*cluster)), *cluster, name);
     if (!sole.claims.empty())
       plan.action += "; the old board has the only current copy of " + join(sole.claims, ", ");
@@ -156,7 +163,12 @@ Command finish_recovery(Context* context, Board survivor, protocol::Recover requ
     boards = std::move(*assigned);
     plan = CO_TRY(co_await plan_rejoins(context, &cluster, missing, boards));
   }
-  plan.add(plan_roll_out(cluster, {{.board = survivor}}));
+  plan.pauses.push_back(
+      {.kind = PauseKind::server,
+       .subject = survivor.name,
+       .text = std::format("the server of {}, while it restarts", survivor.name)});
+  if (members.size() < 3)
+    plan.pauses.push_back({.kind = PauseKind::api, .text = "the Kubernetes API, meanwhile"});
   if (request.dry_run) {
     context->confirmed_id.clear();
     co_return dry_run_output(plan);
