@@ -16,10 +16,14 @@ SpareChoice spares_for_restore(const protocol::Restore& request, const Cluster& 
   for (const Member& member : wanted) {
     if (!found.find(member.name)) absent.push_back(member.name);
   }
-  return {.with = request.with,
-          .remedies = {remedy::advice("switch on a board that is only off: " + join(absent, ", ")),
-                       remedy::advice("to restore onto fewer boards, choose them; name one that is "
-                                      "restored already by its present address")}};
+  protocol::Restore onto_fewer = request;
+  onto_fewer.with = {"BOARD,..."};
+  return {
+      .with = request.with,
+      .remedies = {remedy::advice("switch on a board that is only off: " + join(absent, ", ")),
+                   remedy::with_placeholder(onto_fewer, "choose the boards")
+                       .after("to restore onto fewer boards"),
+                   remedy::advice("name a board that is restored already by its present address")}};
 }
 
 Result<std::vector<Member>> leave_out_boards(const protocol::Restore& request, const Cluster& found,
