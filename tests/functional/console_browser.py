@@ -85,6 +85,15 @@ def test_input_survives_the_end_of_the_session(t):
     owner.press("Cancel")
 
 
+def test_a_reboot_shows_its_plan_first(t):
+    owner = t.cluster.owner
+    owner.press("Boards", "board-2", "Reboot…")
+    owner.read("This will stop:", "dialog")
+    assert "board-2" in owner.text("dialog li") and not owner.page.script_errors()
+    owner.look("reboot")
+    owner.press("Cancel")
+
+
 def test_the_overview_asks_for_the_kit_until_it_is_saved(t):
     lab, owner = t.cluster, t.cluster.owner
     owner.press("Overview")
