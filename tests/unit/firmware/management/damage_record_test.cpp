@@ -47,7 +47,7 @@ TEST_F(DamageRecord, counts_an_incident_once_and_writes_only_news) {
   record({"etcd log", "no majority", "tripod logs BOARD"});
   EXPECT_EQ(health::to_text(problems()),
             "\nerror: one: its card or disk has damaged data: damage in etcd log: no majority\n  "
-            "-> tripod logs one\n");
+            "-> tripod logs one; if etcd's log is damaged on too many boards: tripod recover\n");
   record({.subject = "etcd log", .is_healed = true});
   EXPECT_EQ(report().found, 1);
   EXPECT_EQ(report().healed, 1);

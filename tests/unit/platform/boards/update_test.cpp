@@ -47,7 +47,7 @@ TEST(UpdateFile, says_what_is_no_update_file) {
   auto read = decode_update_head("PK\x03\x04");
   ASSERT_FALSE(read);
   EXPECT_EQ(read.error(), ErrorCode::invalid);
-  EXPECT_NE(read.error().message.find("tools/image --update-key"), std::string::npos);
+  EXPECT_NE(read.error().message.find("expected a signed update"), std::string::npos);
 }
 
 TEST(UpdateFile, refuses_another_format_by_its_number) {
