@@ -79,7 +79,7 @@ int run_row(const CommandRow& row, std::string_view program, std::span<const std
                        std::ranges::contains(parsed->line.flags,
                                              std::pair<std::string, std::string>("output", "json"));
   put(stdout, as_json ? json::serialize(output->json) + "\n" : printable(output->text));
-  put(stderr, advice_lines({.remedies = output->remedies}, {}));
+  put(as_json ? stderr : stdout, advice_lines({.remedies = output->remedies}, {}));
   if (ends_by_signal(row.name())) linux_os::raise_interrupting_signal();
   return output->exit_code;
 }

@@ -23,7 +23,7 @@ bool is_unnamed_setting(std::string_view field, std::string_view message) {
 
 std::string headline(std::string_view message, const ErrorDetails& details,
                      const protocol::RequestFields& fields) {
-  const std::string text = operations::printable(trim(message));
+  std::string text = operations::printable(trim(message));
   if (has_flag(fields, details.field)) return std::format("--{}: {}", details.field, text);
   if (is_unnamed_setting(details.field, text)) return std::format("{}: {}", details.field, text);
   return text;

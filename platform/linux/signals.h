@@ -18,6 +18,7 @@ inline void restore_default_action(int number) {
 }
 
 /// The signal that has interrupted this process, or 0. For all threads, and for signal handlers.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 inline constinit std::atomic<int> interrupting_signal = 0;
 
 /// Ends the process by that signal, if there was one.

@@ -211,8 +211,8 @@ def test_a_worker_finds_its_restored_cluster(t):
     lab.refused("only workers answer", "config", "set", "node.log-level=debug")
     lab.insert_blank(1, 2, 3)
     lab.wait_discovered(3)
-    done = lab.tripod("restore", file, "--dir", lab.home, "--yes")
-    assert "replace board-4" not in done.err and "tripod board replace board-5" in done.err, done
+    restored = lab.tripod("restore", file, "--dir", lab.home, "--yes").out
+    assert "board-4" not in restored and "tripod board replace board-5" in restored, restored
     lab.wait_problem("tripod board replace board-5")
     lab.tripod("board", "replace", "board-5", "--yes")
     lab.tripod("board", "reset", "board-5", "--yes")

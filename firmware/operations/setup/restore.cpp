@@ -127,8 +127,8 @@ void warn_of_old_secrets(const Context& context, const BackupSource& source) {
 }
 
 /// A backup has no settings of workers. One that runs finds its cluster again by itself.
-void warn_about_workers(const Context& context, const protocol::Restore& request,
-                        const Cluster& restored) {
+void report_workers(const Context& context, const protocol::Restore& request,
+                    const Cluster& restored, Output& output) {
   std::set<std::string> missing;
   for (const Board& board : restored.boards) {
     if (board.is_worker() && !board.is_ready()) missing.insert(board.name);
@@ -136,15 +136,14 @@ void warn_about_workers(const Context& context, const protocol::Restore& request
   for (const Board& board : restored.copies) {
     if (board.is_worker() && !board.is_ready()) missing.insert(board.name);
     if (!board.is_worker() || !board.is_ready() || missing.erase(board.name) == 0) continue;
-    context.warn(std::format("the worker {} stays with the original cluster", board.name),
-                 {.remedies = {remedy::remove_board(board.name)}});
+    output.text += std::format("The worker {} stays with the original cluster.\n", board.name);
+    output.remedies.push_back(remedy::remove_board(board.name));
   }
   for (const std::string& name : missing) {
-    context.warn(
-        std::format(
-            "the worker {} has not come to this cluster; replace it, by itself or by a blank board",
-            name),
-        {.remedies = {remedy::replace_board(name)}});
+    output.text += std::format(
+        "The worker {} has not come to this cluster. Replace it, by itself or by a blank board.\n",
+        name);
+    output.remedies.push_back(remedy::replace_board(name));
   }
   if (std::ranges::any_of(restored.boards, &Board::is_worker) &&
       std::ranges::any_of(request.settings, is_for_workers))
@@ -372,16 +371,15 @@ Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore*
 }
 
 Task<Result<>> forget_boards(Context* context, const Cluster* restored,
-                             std::vector<Member> left_out) {
+                             std::vector<Member> left_out, Output* output) {
   for (const Member& member : left_out) {
     const Session session = CO_TRY(restored->api(*context));
     CO_TRY(co_await remove_node(session, member.name));
     protocol::ReplaceBoard replacement{.board = member.name, .address = member.address};
     if (member.role == BoardRole::witness) replacement.role = member.role;
-    context->warn(
-        member.name + " was left out",
-        {.remedies = {
-             remedy::ready_to_run(replacement, "add it again").after("once a blank board runs")}});
+    output->text += member.name + " was left out.\n";
+    output->remedies.push_back(
+        remedy::ready_to_run(replacement, "add it again").after("once a blank board runs"));
   }
   co_return Result<>{};
 }
@@ -478,8 +476,8 @@ Command restore(Context* context, protocol::Restore request) {
                         site.server, home),
       result()};
   warn_of_old_secrets(*context, source);
-  warn_about_workers(*context, request, restored);
-  CO_TRY(co_await forget_boards(context, &restored, plan.left_out));
+  report_workers(*context, request, restored, output);
+  CO_TRY(co_await forget_boards(context, &restored, plan.left_out, &output));
   context->end_work("restore");
   co_return co_await restore_volumes({context, &restored, &source, &reader, saved, plan.left_out,
                                       std::move(output), request.no_volumes, request.keep_folders,
