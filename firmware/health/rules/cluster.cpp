@@ -3,6 +3,7 @@
 #include <set>
 
 #include "firmware/health/rules/rules.h"
+#include "firmware/protocol/requests/settings.h"
 #include "platform/base/human_size.h"
 
 namespace tripod::health {
@@ -171,6 +172,14 @@ void check_cluster(const ClusterFacts& facts, Problems& found) {
          "its server does not answer: " + facts.kubeconfig->server_error,
          {remedy::advice(
              "after a failover, wait a moment; else compare its address with the virtual IP")}});
+    const auto has_virtual_ip = [](const BoardFacts& board) {
+      return board.status.etcd && !board.status.etcd->virtual_ip.empty();
+    };
+    if (std::ranges::none_of(facts.boards, has_virtual_ip))
+      found.back().remedies = {
+          remedy::advice("start the board that has this address"),
+          remedy::with_placeholder(protocol::SetAddress{.addresses = {"IP"}}, "set a virtual IP")
+              .after("if no board has it any more")};
   }
 }
 

@@ -251,9 +251,15 @@ Task<Result<>> begin_address_change(Context* context, Plan plan, std::string hos
   co_return Result<>{};
 }
 
-/// A job asks a board directly: the old virtual IP may be what has stopped working.
+/// The old address may be what has stopped working. So a job asks a board directly, and so does a
+/// command whose server does not answer.
 Task<Result<Session>> open_for_change(Context* context, Cluster* found, bool dry_run) {
-  if (!context->checkpoint.is_on_board()) co_return co_await open_server(context);
+  if (!context->checkpoint.is_on_board()) {
+    const Session session = CO_TRY(co_await open_server(context));
+    if (context->admin.client_certificate_data.empty() || co_await answers_version(session) ||
+        (co_await survey(context, Browse::never)).ready_board() == nullptr)
+      co_return session;
+  }
   context->begin_step("Checking the boards");
   context->console.expect_steps(2);
   *found = CO_TRY(co_await find_or_lock_cluster(context, dry_run));

@@ -70,6 +70,9 @@ class Owner {
   /// Runs the first of them that has not failed since the last success. False if there is none.
   bool follow(const std::vector<Remedy>& remedies, int depth = 2) {
     for (const Remedy& remedy : remedies) {
+      if (remedy.command && remedy.command->command == protocol::Install::command) {
+        if (reinstall_foreign_machines()) return true;
+      }
       const std::optional<CommandLine> line = complete(remedy);
       if (!line || !failed_.insert(line->text()).second) continue;
       prepare_machines(*line);
@@ -102,6 +105,8 @@ class Owner {
     CommandLine line = *remedy.command;
     if (!remedy.needs_input) return line;
     if (line.command == protocol::Restore::command) return testbed_.restore_command();
+    if (line.command == protocol::SetAddress::command)
+      return protocol::to_command_line(protocol::SetAddress{{std::string(virtual_ip)}});
     if (line.command != protocol::SetConfig::command) return std::nullopt;
     std::string& assignment = line.arguments.at(0);
     const auto known = values_.find(assignment.substr(0, assignment.find('=')));
@@ -134,6 +139,20 @@ class Owner {
       return;
     }
     provide_blank_machines(testbed_, wanted);
+    wanted_ = std::move(wanted);
+  }
+
+  /// Those that the last command needed, and that have missed a rotation of the CAs.
+  bool reinstall_foreign_machines() {
+    bool has_found_one = false;
+    for (BoardMachine* board : wanted_) {
+      const Bytes authority = board->read(std::format("{}/pki/ca.crt", data_dir));
+      if (authority.empty() || authority.contains(testbed_.authority())) continue;
+      board->start_blank();
+      failed_.clear();
+      has_found_one = true;
+    }
+    return has_found_one;
   }
 
   void check_health() {
@@ -153,6 +172,7 @@ class Owner {
   Testbed& testbed_;
   const std::map<std::string, std::string>& values_;
   health::ClusterFacts facts_;
+  std::vector<BoardMachine*> wanted_;  // by the last command
   std::set<std::string> failed_;
   std::string failure_;
 };

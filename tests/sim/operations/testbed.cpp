@@ -66,7 +66,9 @@ protocol::CommandLine Testbed::restore_command() const {
 
 const Invocation& Testbed::run(const protocol::CommandLine& line, Reader reader,
                                bool names_survivor) {
-  const Writes before = client.required;
+  const bool is_backup = line.command == protocol::MakeBackup::command;
+  // Without a quorum, the command warns that the backup may lack writes.
+  const Writes before = is_backup && ask_leader_for_roster() ? client.required : Writes();
   reader.accepts = [&, accepts = reader.accepts](const Plan& plan) {
     const bool is_accepted = accepts(plan);
     if (is_accepted) give_up_writes(line, plan, names_survivor);
@@ -74,7 +76,7 @@ const Invocation& Testbed::run(const protocol::CommandLine& line, Reader reader,
   };
   const Invocation& invocation = laptop.run(with_planted_fault(line), std::move(reader));
   if (!invocation.has_succeeded()) return invocation;
-  if (line.command == protocol::MakeBackup::command) {
+  if (is_backup) {
     backup = {line.arguments.at(0), before, client.last_write(), {}, authority()};
     refresh_roster();
     for (const auto& [name, board] : voters) backup.voters.push_back(board);

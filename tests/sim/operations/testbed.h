@@ -19,7 +19,7 @@ struct Topology {
 
 struct BackupFile {
   std::string path;
-  Writes kept;   // required when it began
+  Writes kept;   // that it must have
   int last = 0;  // of the writes that had begun when it ended
   std::vector<BoardMachine*> voters;
   Bytes authority;
