@@ -282,7 +282,7 @@ class BoardMachine::System final : public management::OperatingSystem, public bo
   void start() {
     const auto power = [this](management::PowerAction action) -> Result<> {
       CHECK(action == management::PowerAction::reboot);
-      process_.scope.spawn(shut_down());
+      begin_shutdown(true);
       return {};
     };
     supervisor_ = must(appliance::Supervisor::open(
@@ -296,6 +296,7 @@ class BoardMachine::System final : public management::OperatingSystem, public bo
   }
 
   Process& process() { return process_; }
+  void begin_shutdown(bool reboots) { process_.scope.spawn(shut_down(reboots)); }
 
   Result<std::unique_ptr<boards::ChildHandle>> start(const boards::ChildSpec& spec,
                                                      boards::ChildEvents events) override {
@@ -374,11 +375,11 @@ class BoardMachine::System final : public management::OperatingSystem, public bo
   };
 
   /// As systemd does.
-  Task<void> shut_down() {
+  Task<void> shut_down(bool reboots) {
     if (std::exchange(is_going_down_, true)) co_return;
     std::ignore = co_await async::sleep_for(process_.clock, Milliseconds(200));
     co_await supervisor_->stop(false);
-    board_.reboot();
+    board_.end_shutdown(reboots);
   }
 
   BoardMachine& board_;
@@ -398,9 +399,14 @@ void BoardMachine::boot() {
   test::leak(std::move(system));
 }
 
-void BoardMachine::reboot() {
+void BoardMachine::begin_shutdown() {
+  if (is_on()) system_->begin_shutdown(false);
+}
+
+void BoardMachine::end_shutdown(bool reboots) {
   files().sync_file_system("/");
   cut_power();
+  if (!reboots) return;
   lan().simulation.at(lan().now() + std::chrono::seconds(2), [this, boots = boots_] {
     if (exists_ && boots == boots_) power_on();
   });

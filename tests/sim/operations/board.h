@@ -26,6 +26,8 @@ class BoardMachine final : public Machine {
   void start_blank();
   /// It never starts again, and its disk is lost.
   void destroy();
+  /// Stops its services, and then its power. That takes some seconds.
+  void begin_shutdown();
   /// Flips a bit of what that file has stored. The machine must be off.
   void damage(DataFile file);
 
@@ -50,7 +52,7 @@ class BoardMachine final : public Machine {
   class Server;
 
   void boot() override;
-  void reboot();
+  void end_shutdown(bool reboots);
 
   System* system_ = nullptr;
   Server* server_ = nullptr;  // the last one

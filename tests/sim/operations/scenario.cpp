@@ -94,6 +94,17 @@ class Scenario {
     testbed_.settle(seconds(15));
   }
 
+  /// After a shutdown, a board's state has all that it has applied. After a power cut, the newest
+  /// writes are only in its log.
+  void switch_off(const std::vector<BoardMachine*>& boards) {
+    if (random_.chance(0.6)) {
+      for (BoardMachine* board : boards) board->begin_shutdown();
+      lan_.run_until([&] { return std::ranges::none_of(boards, &Machine::is_on); }, seconds(30));
+    }
+    for (BoardMachine* board : boards) board->cut_power();
+    lan_.run_for(seconds(1));
+  }
+
   void damage(BoardMachine* board) {
     const DataFile file = random_.chance(0.6) ? DataFile::log : DataFile::state;
     note(std::format("damage in the {} of {}", file == DataFile::log ? "log" : "state",
@@ -124,8 +135,7 @@ class Scenario {
 
   void damage_some(std::vector<BoardMachine*> voters) {
     voters.resize(std::min(voters.size(), pick(std::array{1UZ, 2UZ, voters.size()})));
-    for (BoardMachine* board : voters) board->cut_power();
-    lan_.run_for(seconds(1));
+    switch_off(voters);
     for (BoardMachine* board : voters) damage(board);
     for (BoardMachine* board : voters) board->power_on();
     testbed_.settle(seconds(20));
@@ -138,14 +148,13 @@ class Scenario {
       voters.front()->cut_power();
       write_for_a_while();
     }
-    for (BoardMachine* board : voters) board->cut_power();
-    lan_.run_for(seconds(1));
+    switch_off(voters);
     for (BoardMachine* board : voters | std::views::drop(1)) {
-      const std::uint64_t fate = random_.below(voters.size() > 3 ? 6 : 5);
-      if (fate < 3) {
+      const std::uint64_t fate = random_.below(voters.size() > 3 ? 5 : 4);
+      if (fate < 2) {
         note(board->name() + " is dead");
         board->destroy();
-      } else if (fate < 5) {
+      } else if (fate < 4) {
         damage(board);
       }
     }
