@@ -197,8 +197,10 @@ Cluster assemble(const Context& context, const Seen& seen, const std::vector<std
   }
   add_members(cluster);
   add_absent_boards(cluster, seen);
-  std::ranges::stable_sort(cluster.boards, {}, [](const Board& board) {
-    return std::pair(board.name, !board.is_ready());
+  // A board that was replaced may have come back. Its successor is the one that has the name.
+  std::ranges::stable_sort(cluster.boards, {}, [&](const Board& board) {
+    const bool is_member = std::ranges::contains(cluster.members, board.address, &Member::address);
+    return std::tuple(board.name, !board.is_ready(), !is_member);
   });
   return cluster;
 }

@@ -29,7 +29,7 @@ Task<Result<DataPositions>> read_positions(Context* context, const Cluster* clus
     const auto answer = co_await retry(context, std::chrono::seconds(10), [&] {
       return call(context, board, "GET /v1/position", nullptr, std::chrono::minutes(1));
     });
-    if (answer) json::read_fields(*answer, positions[board.label()]);
+    if (answer) json::read_fields(*answer, positions[board.host]);
     if (!answer && answer.error() == ErrorCode::cancelled)
       co_return std::unexpected(answer.error());
   }

@@ -32,7 +32,7 @@ struct Candidate {
 
 Candidate candidate_of(const Board& board, const DataPositions& positions) {
   if (!board.answers()) return {&board, Copy::absent};
-  const auto found = positions.find(board.label());
+  const auto found = positions.find(board.host);
   if (found == positions.end()) {
     return {&board,
             board.status.etcd ? Copy::running : Copy::unknown,

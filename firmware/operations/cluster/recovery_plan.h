@@ -6,7 +6,8 @@
 
 namespace tripod::operations {
 
-/// By the name of the board. One that could not tell has no entry.
+/// By Board::host: a replaced board may have come back under its name.
+/// One that could not tell has no entry.
 using DataPositions = std::map<std::string, protocol::DataPosition>;
 
 struct RecoveryPlan {

@@ -12,6 +12,9 @@
 namespace tripod::operations::sim {
 namespace {
 
+/// ../README.md says what each has found.
+constexpr std::initializer_list<std::uint64_t> seeds_of_found_faults = {36, 43, 60, 85, 88, 577};
+
 /// Sets a cluster up in a child process, and gives `use` a function that runs a seed on a copy.
 /// That returns the violation, or else "ok" and the hash of the trace.
 using RunSeed = std::function<std::string(std::uint64_t)>;
@@ -56,9 +59,18 @@ void expect_no_violation(const std::vector<std::uint64_t>& seeds) {
 
 TEST(Operations, lose_no_write_and_leave_a_cluster_that_its_remedies_heal) {
   const std::uint64_t chosen = test::number_from_environment("TRIPOD_SEED", 0);
-  std::vector<std::uint64_t> seeds(test::seeds_to_run(chosen != 0 ? 1 : 16));
+  std::vector<std::uint64_t> seeds(test::seeds_to_run(chosen != 0 ? 1 : 12));
   std::ranges::iota(seeds, std::max<std::uint64_t>(chosen, 1));
+  if (chosen == 0) seeds.insert(seeds.end(), seeds_of_found_faults);
   expect_no_violation(seeds);
+}
+
+TEST(Operations, a_recovery_from_the_only_running_member_is_caught) {
+  if (test::number_from_environment("TRIPOD_SEED", 0) != 0) GTEST_SKIP();
+  constexpr std::uint64_t seed = 48;
+  const auto use = [](const RunSeed& run) { return run(seed); };
+  const std::string outcome = with_cluster(topology_of(seed), use, /*is_planted=*/true);
+  EXPECT_TRUE(outcome.starts_with("lost writes")) << outcome;
 }
 
 TEST(Operations, a_seed_repeats) {

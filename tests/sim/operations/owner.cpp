@@ -106,7 +106,7 @@ class Owner {
     if (!remedy.needs_input) return line;
     if (line.command == protocol::Restore::command) return testbed_.restore_command();
     if (line.command == protocol::SetAddress::command)
-      return protocol::to_command_line(protocol::SetAddress{{std::string(virtual_ip)}});
+      return protocol::to_command_line(protocol::SetAddress{{std::string(virtual_prefix)}});
     if (line.command != protocol::SetConfig::command) return std::nullopt;
     std::string& assignment = line.arguments.at(0);
     const auto known = values_.find(assignment.substr(0, assignment.find('=')));

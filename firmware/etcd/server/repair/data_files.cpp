@@ -110,7 +110,12 @@ Result<StoredPosition> DataFiles::read_position() {
   // Opening would create a log that is missing or empty.
   const auto owner = storage_.exists(log_path_) ? raft::LogStore::owner(log_path_, vfs)
                                                 : std::optional<raft::Identity>();
+  if (!owner && owner.error() == ErrorCode::corrupt) position.is_log_damaged = true;
   if (!owner || !*owner) return position;
+  // A member that has no peer to ask, or must not heal, sets no mark.
+  if (const auto whole = raft::LogStore::open(log_path_, vfs, **owner, {.keep_format = true});
+      !whole && whole.error() == ErrorCode::corrupt)
+    position.is_log_damaged = true;
   if (auto log = raft::LogStore::open(log_path_, vfs, **owner, {.salvages = true}))
     position.last = read_tail(*log, position.last, [](const raft::Entry&) {});
   return position;
