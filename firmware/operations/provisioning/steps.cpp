@@ -81,7 +81,10 @@ Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluste
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     const auto there = std::ranges::find_if(
         spares, [&](const Board& spare) { return !spare.prefix_of(wanted[i].address).empty(); });
-    if (auto own = cluster.find(wanted[i].name)) {
+    // A board that was replaced may have come back under the same name.
+    auto own = cluster.find(wanted[i].address);
+    if (!own || own->name != wanted[i].name) own = cluster.find(wanted[i].name);
+    if (own) {
       boards[i] = std::move(*own);
     } else if (there != spares.end()) {
       boards[i] = std::move(*there);

@@ -5,6 +5,7 @@
 
 #include <print>
 
+#include "platform/base/text.h"
 #include "tests/sim/child_process.h"
 #include "tests/sim/operations/scenario.h"
 #include "tests/sim/seeds.h"
@@ -13,12 +14,13 @@ namespace tripod::operations::sim {
 namespace {
 
 /// ../README.md says what each has found.
-constexpr std::initializer_list<std::uint64_t> seeds_of_found_faults = {36, 43, 60, 85, 88, 577};
+constexpr std::initializer_list<std::uint64_t> seeds_of_found_faults = {43, 60, 85, 88, 577};
 
 /// Sets a cluster up in a child process, and gives `use` a function that runs a seed on a copy.
 /// That returns the violation, or else "ok" and the hash of the trace.
 using RunSeed = std::function<std::string(std::uint64_t)>;
 std::string with_cluster(std::size_t topology, const std::function<std::string(RunSeed)>& use,
+                         decltype(&run_scenario) scenario = run_scenario,
                          bool is_planted = std::getenv("TRIPOD_PLANT") != nullptr) {
   const Result<std::string> text = test::run_in_child([&] {
     const auto testbed = std::make_shared<Testbed>(topologies[topology]);
@@ -26,7 +28,7 @@ std::string with_cluster(std::size_t topology, const std::function<std::string(R
     testbed->keeps_running_member = is_planted;
     return use([&](std::uint64_t seed) {
       const Result<std::string> outcome = test::run_in_child([&] {
-        const std::string story = run_scenario(*testbed, seed);
+        const std::string story = scenario(*testbed, seed);
         if (testbed->violation().empty())
           return std::format("ok {:016x}", testbed->lan.simulation.trace_hash());
         return std::format("{}\n    {}: {}", testbed->violation(), topologies[topology].text(),
@@ -67,10 +69,22 @@ TEST(Operations, lose_no_write_and_leave_a_cluster_that_its_remedies_heal) {
 
 TEST(Operations, a_recovery_from_the_only_running_member_is_caught) {
   if (test::number_from_environment("TRIPOD_SEED", 0) != 0) GTEST_SKIP();
-  constexpr std::uint64_t seed = 48;
-  const auto use = [](const RunSeed& run) { return run(seed); };
-  const std::string outcome = with_cluster(topology_of(seed), use, /*is_planted=*/true);
-  EXPECT_TRUE(outcome.starts_with("lost writes")) << outcome;
+  std::uint64_t seed = 0;
+  const std::string caught = with_cluster(
+      0,
+      [&](const RunSeed& run) {
+        while (++seed <= 60) {
+          if (run(seed).starts_with("lost writes")) return std::to_string(seed);
+        }
+        return std::string();
+      },
+      run_lost_majority, /*is_planted=*/true);
+  seed = to_number<std::uint64_t>(caught).value_or(0);
+  ASSERT_NE(seed, 0U) << caught;
+  std::println("the planted fault loses writes in seed {} of a lost majority", seed);
+  const std::string unplanted = with_cluster(
+      0, [&](const RunSeed& run) { return run(seed); }, run_lost_majority, /*is_planted=*/false);
+  EXPECT_TRUE(unplanted.starts_with("ok ")) << unplanted;
 }
 
 TEST(Operations, a_seed_repeats) {

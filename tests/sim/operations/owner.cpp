@@ -22,9 +22,10 @@ constexpr Duration idle_pause = seconds(30);
 constexpr CheckId accepted_problems[] = {CheckId::no_backup, CheckId::backup_old,
                                          CheckId::server_restarted, CheckId::damage_healed,
                                          CheckId::damage_repeated};
-constexpr std::string_view reading_commands[] = {
-    protocol::ShowLogs::command, protocol::ShowDiskUsage::command, protocol::GetConfig::command,
-    protocol::ShowStatus::command, protocol::Discover::command};
+/// They change nothing, or open an editor.
+constexpr std::string_view unfollowed_commands[] = {
+    protocol::EditConfig::command, protocol::ShowLogs::command,   protocol::ShowDiskUsage::command,
+    protocol::GetConfig::command,  protocol::ShowStatus::command, protocol::Discover::command};
 
 class Owner {
  public:
@@ -100,7 +101,7 @@ class Owner {
     if (const Remedy finish = remedy::finish_rotation(); remedy.external_command == finish.text())
       return finish.command;
     if (!remedy.command || find_operation(remedy.command->command) == nullptr ||
-        std::ranges::contains(reading_commands, remedy.command->command))
+        std::ranges::contains(unfollowed_commands, remedy.command->command))
       return std::nullopt;
     CommandLine line = *remedy.command;
     if (!remedy.needs_input) return line;

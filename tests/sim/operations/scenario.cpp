@@ -59,6 +59,12 @@ class Scenario {
     return join(story_, "; ");
   }
 
+  std::string run_lost_majority() {
+    lose_majority(running_voters());
+    follow_remedies(testbed_, values_);
+    return join(story_, "; ");
+  }
+
  private:
   bool is_well() const { return testbed_.violation().empty(); }
   void note(std::string text) {
@@ -495,6 +501,11 @@ class Scenario {
 };
 
 }  // namespace
+
+std::string run_lost_majority(Testbed& testbed, std::uint64_t seed) {
+  testbed.lan.random() = Random(seed);
+  return Scenario(testbed).run_lost_majority();
+}
 
 std::string run_scenario(Testbed& testbed, std::uint64_t seed) {
   testbed.lan.random() = Random(seed);

@@ -22,4 +22,7 @@ constexpr std::size_t topology_of(std::uint64_t seed) {
 /// Returns its steps in words. The testbed has the violation, if there is one.
 std::string run_scenario(Testbed& testbed, std::uint64_t seed);
 
+/// Only the loss of a majority, and then the remedies.
+std::string run_lost_majority(Testbed& testbed, std::uint64_t seed);
+
 }  // namespace tripod::operations::sim
