@@ -84,8 +84,10 @@ std::string drain_title(const Board& board, Drain mode) {
   return (mode == Drain::skip ? "Preparing " : "Moving applications off ") + board.label();
 }
 
-Task<Result<>> drain_and_request(Context* context, Board board, PowerAction action, Drain mode,
-                                 Overrides overrides) {
+/// Returns Status::run of the board from just before the request. It may have restarted since the
+/// operation began.
+Task<Result<std::string>> drain_and_request(Context* context, Board board, PowerAction action,
+                                            Drain mode, Overrides overrides) {
   context->begin_step(drain_title(board, mode));
   CO_TRY(co_await renew_lock(context));
   CO_TRY(co_await check_dispensable(context, board.name, overrides));
@@ -95,13 +97,15 @@ Task<Result<>> drain_and_request(Context* context, Board board, PowerAction acti
   CO_TRY(co_await check_dispensable(context, board.name, overrides));
   context->begin_step((action == PowerAction::shutdown ? "Switching off " : "Restarting ") +
                       board.label());
+  const Board now = co_await inspect(context, board.host);
   const auto before_request = context->pending_work;
   keep_cordon(*context, board.name);
   const Result<> requested = co_await request_power(context, board, action);
   // The board stays up if it has refused.
   if (!requested && requested.error() != ErrorCode::cancelled)
     context->pending_work = before_request;
-  co_return requested;
+  CO_TRY(requested);
+  co_return now.answers() ? now.status.run : board.status.run;
 }
 
 /// Fails if the cluster has changed so much that the reset would lose more than `plan` says.
@@ -152,10 +156,10 @@ Task<Result<>> check_copies_after_drain(Context* context, std::string board, Ove
 
 Task<Result<Board>> restart_board(Context* context, Board board, PowerAction action, Drain mode,
                                   Overrides overrides) {
-  CO_TRY(co_await drain_and_request(context, board, action, mode, overrides));
+  const std::string run =
+      CO_TRY(co_await drain_and_request(context, board, action, mode, overrides));
   const Board back = CO_TRY(co_await wait_until(context, board, "is back", [&](const Board& now) {
-    return now.answers() && now.status.run != board.status.run &&
-           (now.is_ready() || !board.is_ready());
+    return now.answers() && now.status.run != run && (now.is_ready() || !board.is_ready());
   }));
   if (back.is_ready()) CO_TRY(co_await uncordon(context, back, mode));
   co_return back;
