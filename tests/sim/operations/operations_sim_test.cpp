@@ -13,7 +13,7 @@
 namespace tripod::operations::sim {
 namespace {
 
-/// ../README.md says what each has found.
+/// README.md says what each has found.
 constexpr std::initializer_list<std::uint64_t> seeds_of_found_faults = {43, 60, 85, 88, 577, 1097};
 
 /// Sets a cluster up in a child process, and gives `use` a function that runs a seed on a copy.

@@ -1,5 +1,5 @@
 #pragma once
-// What one seed does to a cluster that is set up, and what it checks (../README.md).
+// What one seed does to a cluster that is set up, and what it checks (README.md).
 
 #include "tests/sim/operations/testbed.h"
 
