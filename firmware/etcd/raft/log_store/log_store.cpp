@@ -491,6 +491,10 @@ Result<LogStore> LogStore::open(const std::string& path, const std::string& vfs,
   }
   TRY(self.recover().transform_error(sqlite::as_damage));
   TRY(self.integrity->check(self.recovered));
+  if (options.is_read_only) {
+    self.failed = true;
+    return LogStore(std::move(implementation));
+  }
   if (self.recovered.founded)
     TRY(self.integrity->start(identity.cluster, identity.member, self.recovered));
   // With the next torn write, these could add up to what looks like two transactions.

@@ -36,6 +36,8 @@ struct LogStoreOptions {
   bool keep_format = false;
   /// Opens a damaged file, only to read() what is left of it.
   bool salvages = false;
+  /// Fails for damage as usual, but writes nothing.
+  bool is_read_only = false;
 };
 
 class LogStore {

@@ -113,7 +113,7 @@ Result<StoredPosition> DataFiles::read_position() {
   if (!owner && owner.error() == ErrorCode::corrupt) position.is_log_damaged = true;
   if (!owner || !*owner) return position;
   // A member that has no peer to ask, or must not heal, sets no mark.
-  if (const auto whole = raft::LogStore::open(log_path_, vfs, **owner, {.keep_format = true});
+  if (const auto whole = raft::LogStore::open(log_path_, vfs, **owner, {.is_read_only = true});
       !whole && whole.error() == ErrorCode::corrupt)
     position.is_log_damaged = true;
   if (auto log = raft::LogStore::open(log_path_, vfs, **owner, {.salvages = true}))
