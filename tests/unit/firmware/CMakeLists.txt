@@ -1,4 +1,5 @@
 add_subdirectory(operations)
+add_subdirectory(claims)
 add_subdirectory(etcd)
 add_subdirectory(kube)
 add_subdirectory(kube/dns)

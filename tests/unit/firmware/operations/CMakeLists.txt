@@ -12,8 +12,3 @@ tripod_test(firmware_settings_test LABEL unit
   SOURCES recovery_plan_test.cpp settings_test.cpp setup_plans_test.cpp
   DEPS tripod_operations)
 tripod_test(firmware_cluster_plans_test LABEL unit SOURCES cluster_plans_test.cpp DEPS tripod_operations)
-tripod_test(firmware_class_change_test LABEL unit
-  SOURCES class_change_test.cpp volume_plans_test.cpp DEPS tripod_backup)
-tripod_test(firmware_export_import_test LABEL unit
-  SOURCES migration/export_test.cpp migration/folder_test.cpp migration/import_test.cpp migration/transfer_test.cpp
-  DEPS tripod_operations)
