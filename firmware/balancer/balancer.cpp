@@ -271,7 +271,10 @@ void Balancer::heard(const os::Address& backend, const Result<>& ready) {
 }
 
 void Balancer::judge(Backends::Index index, const Result<>& ready) {
-  if (!ready) series_[index]->probes_failed.add();
+  if (!ready) {
+    series_[index]->probes_failed.add();
+    last_failure_ = backends_.address(index).to_string() + ": " + ready.error().message;
+  }
   if (backends_.probed(index, ready.has_value())) {
     note(index, ready.has_value(), ready ? "ready" : ready.error().message);
   }

@@ -52,6 +52,8 @@ class Balancer final : public Front {
   void end_at(const std::vector<os::Address>& addresses) override;
   Task<bool> is_answered(os::Address address) override;
   const Backends& backends() const { return backends_; }
+  /// Of any health check, with the backend's address.
+  const std::string& last_failure() const { return last_failure_; }
 
  private:
   struct Series;
@@ -73,6 +75,7 @@ class Balancer final : public Front {
   os::World world_;
   os::Relay& relay_;
   Logger logger_;
+  std::string last_failure_;
   metrics::Registry& metrics_;
   Backends backends_;
   std::vector<std::unique_ptr<Series>> series_;

@@ -92,10 +92,15 @@ struct Wanted {
   std::vector<std::string> alpn;
 };
 
-/// Without files for health checks, other API servers are shown what this one shows kubelets.
-Result<> add_health_check(Credentials& credentials, os::World world) {
-  if (credentials.health_check || !credentials.kubelet) return {};
-  tls::Options options = credentials.kubelet->now->options();
+/// Without files for health checks, API servers are shown the board's own certificate, or none.
+/// They refuse the one that is for kubelets.
+Result<> add_health_check(Credentials& credentials, Loader& loader, const TlsFiles& own_files,
+                          os::World world) {
+  if (credentials.health_check || !credentials.apiserver) return {};
+  const auto own =
+      loader.open(tls::Context::Side::client, own_files, tls::PeerCertificates::none, {});
+  tls::Options options = own ? (*own)->now->options() : tls::Options();
+  options.alpn = {"http/1.1"};
   options.authority_pem = credentials.apiserver->now->options().authority_pem;
   options.peers = tls::PeerCertificates::required;
   credentials.health_check = std::make_shared<Credentials::Current>(
@@ -209,7 +214,7 @@ Result<Credentials> load_credentials(const Config& config, os::World world) {
     }
   }
   if (problems.any()) return problems.error();
-  TRY(add_health_check(credentials, world));
+  TRY(add_health_check(credentials, loader, config.own_files, world));
   if (config.is_worker()) TRY(add_worker_contexts(credentials, loader, config.kubelet.files));
   return credentials;
 }

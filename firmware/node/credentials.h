@@ -27,7 +27,7 @@ struct Credentials {
   Context apiserver;      // for users; client certificates are optional
   Context kubelet;        // for kubelets, as the API server's own client
   Context proxy_client;   // for aggregated servers; null: they are shown what kubelets are
-  Context health_check;   // of the balancer; without files for that, the API server's as a client
+  Context health_check;   // of the balancer; without files for that, the board's own
   Context worker_client;  // for the API server; null unless this board is a worker
   Context worker_server;  // for updates; likewise
 };

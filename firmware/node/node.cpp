@@ -258,7 +258,7 @@ struct Node::Parts {
         {.is_ready = is_ready && started && !components.cancelled(),
          .lists_nodes = !member || member->is_leader(),
          .holds_virtual_ip = balancing && balancing->holds_shared_address(),
-         .lacks_backends = balancing && balancing->lacks_backends()}));
+         .why_no_backend = balancing ? balancing->why_no_backend() : ""}));
   }
 
   Task<protocol::Status> own_status(boards::Heartbeat heartbeat) {

@@ -235,11 +235,11 @@ bool Balancing::holds_shared_address() const {
   return keeper_ && metrics_.gauge("tripod_balancer_virtual_ip_held", "").value() > 0;
 }
 
-bool Balancing::lacks_backends() const {
+std::string Balancing::why_no_backend() const {
   for (balancer::Backends::Index i = 0; i < balancer_.backends().size(); ++i) {
-    if (balancer_.backends().up(i)) return false;
+    if (balancer_.backends().up(i)) return "";
   }
-  return begun_;
+  return begun_ ? "all its health checks fail; the last one: " + balancer_.last_failure() : "";
 }
 
 Task<void> Balancing::stop() {

@@ -43,8 +43,8 @@ class Balancing {
   Task<void> stop();
 
   bool holds_shared_address() const;
-  /// Whether this board balances, and finds all backends down.
-  bool lacks_backends() const;
+  /// Empty unless this board balances, and finds all backends down.
+  std::string why_no_backend() const;
 
  private:
   struct HolderProbe {

@@ -73,12 +73,12 @@ Task<void> ServerHealth::run() {
 
 void ServerHealth::check_backends(const Roles& roles) {
   const MonotonicTime now = world_.clock.now();
-  backends_down_since_ = roles.is_ready && roles.lacks_backends
+  backends_down_since_ = roles.is_ready && !roles.why_no_backend.empty()
                              ? std::optional(backends_down_since_.value_or(now))
                              : std::nullopt;
   const bool lasts = now - backends_down_since_.value_or(now) >= backends_down_max;
   Logger(world_.log, "balancer")
-      .set_fault(protocol::faults::balancer, lasts ? "all its health checks fail" : "");
+      .set_fault(protocol::faults::balancer, lasts ? roles.why_no_backend : "");
 }
 
 Task<protocol::ServerReport> ServerHealth::report(Roles roles) {

@@ -17,7 +17,7 @@ class ServerHealth {
     bool is_ready = false;
     bool lists_nodes = false;
     bool holds_virtual_ip = false;
-    bool lacks_backends = false;
+    std::string why_no_backend = {};  // empty if the balancer has one
   };
 
   ServerHealth(os::World world, metrics::Registry& metrics);
