@@ -336,9 +336,10 @@ bool HistoryGuard::check_non_member(MemberId sender, MemberId receiver, BytesVie
   if (own_.last.index.value == 0 && knows_this) found_blank(sender);
   const auto reason = find_conflict(own_, *report);
   const MemberBook& members = ground_.store->members();
-  if (!reason || (members.removed(sender) && was_forced_from(own_, *report))) return true;
+  const bool was_forced = reason && was_forced_from(own_, *report);
+  if (!reason || (members.removed(sender) && was_forced)) return true;
   const std::string text = describe_conflict(sender, &*report, *reason);
-  if (knows_this && members.all().size() == 1 && !members.removed(sender)) {
+  if (knows_this && members.all().size() == 1 && !members.removed(sender) && !was_forced) {
     // It went on alone before the cluster that it belongs to could reach it.
     if (data_loss_.empty()) lose_data(text);
   } else if (strangers_.size() < strangers_logged_max && strangers_.insert(sender).second) {
