@@ -1,6 +1,7 @@
 // Whether a board answers, and whether its server runs.
 
 #include "firmware/health/rules/rules.h"
+#include "firmware/protocol/requests/backups.h"
 #include "platform/base/text.h"
 
 namespace tripod::health {
@@ -57,6 +58,16 @@ bool is_restart_news(const protocol::Status& status, WallTime now) {
                                   now - uptime - std::chrono::seconds(10);
 }
 
+/// A restore gives the boards a new cluster id.
+bool has_other_id_than_leader(const ClusterFacts& facts, const BoardFacts& board) {
+  const std::string& id = board.status.cluster_id;
+  return !board.is_worker() && !id.empty() &&
+         std::ranges::any_of(facts.boards, [&](const BoardFacts& other) {
+           return other.leads() && !other.status.cluster_id.empty() &&
+                  other.status.cluster_id != id;
+         });
+}
+
 /// Only the first cause is reported.
 std::optional<Problem> server_problem(const ClusterFacts& facts, const BoardFacts& board,
                                       WallTime now) {
@@ -83,6 +94,14 @@ std::optional<Problem> server_problem(const ClusterFacts& facts, const BoardFact
          std::format("it is no {} of the cluster", board.is_worker() ? "worker" : "member"),
          {remedy::replace_board(name), remedy::reset_board(name).after("or to erase it")}},
         ended.empty() ? "" : "the server ended: " + ended);
+  }
+  if (!board.is_ready() && has_other_id_than_leader(facts, board)) {
+    return Problem{
+        CheckId::server_down,
+        {name},
+        "a restore is unfinished, so it has other data than the boards that serve",
+        {remedy::with_placeholder(protocol::Restore{.source = "FILE"}, "finish the restore"),
+         remedy::replace_board(name).after("or, to keep what the cluster has now")}};
   }
   if (!board.is_ready() && (facts.has_quorum || facts.voters.size() == 1 || !ended.empty())) {
     const bool is_lost = status.last_exit == protocol::ExitReason::data_lost;
