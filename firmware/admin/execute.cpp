@@ -8,7 +8,8 @@ namespace {
 
 constexpr Duration stop_timeout = std::chrono::minutes(1);
 
-/// The latest work is stopped first.
+}  // namespace
+
 Task<void> stop_pending_work(Context* context) {
   while (!context->pending_work.empty()) {
     const PendingWork work = std::move(context->pending_work.back().second);
@@ -23,8 +24,6 @@ Task<void> stop_pending_work(Context* context) {
     context->warn(left, {.remedies = work.remedies});
   }
 }
-
-}  // namespace
 
 Command execute(Context* context, Command operation) {
   auto output = co_await std::move(operation);

@@ -9,4 +9,7 @@ namespace tripod::operations {
 /// the owner's folder which cluster that belongs to. Cancel its scope to interrupt it.
 Command execute(Context* context, Command operation);
 
+/// Stops the latest work first, and warns of what goes on. execute() does this after a failure.
+Task<void> stop_pending_work(Context* context);
+
 }  // namespace tripod::operations

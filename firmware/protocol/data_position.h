@@ -7,9 +7,9 @@
 namespace tripod::protocol {
 
 /// What is known to be wrong with the files of a member that does not run.
-enum class DataDamage : std::uint8_t { none, log, state };
-constexpr std::array<std::string_view, 3> names_of(DataDamage) {
-  return {"", "log", "state"};
+enum class DataDamage : std::uint8_t { none, log, state, outvoted_state };
+constexpr std::array<std::string_view, 4> names_of(DataDamage) {
+  return {"", "log", "state", "outvotedState"};
 }
 
 struct DataPosition {

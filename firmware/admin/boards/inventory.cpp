@@ -74,8 +74,10 @@ void add_members(Cluster& cluster) {
     // One that is about to join is no member yet, either.
     const bool was_member =
         board.status.joins ? !board.status.last_end.empty() : !board.status.initial_cluster.empty();
-    board.is_removed = report.has_leader && was_member && !board.is_ready() &&
-                       !std::ranges::contains(cluster.members, board.name, &Member::name) &&
+    // One that was replaced at another address has the name of a member, but its server ends.
+    const bool has_name = std::ranges::contains(cluster.members, board.name, &Member::name) &&
+                          (board.status.etcd || board.status.last_end.empty());
+    board.is_removed = report.has_leader && was_member && !board.is_ready() && !has_name &&
                        !std::ranges::contains(cluster.members, board.address, &Member::address);
   }
 }
@@ -342,6 +344,11 @@ Result<Board> Cluster::find(std::string_view name) const {
   }
   return fail(ErrorCode::not_found,
               std::format("no board \"{}\"; there are {}", name, join(names, ", ")));
+}
+
+Result<Board> Cluster::find_member(const Member& member) const {
+  Result<Board> board = find(member.address);
+  return board && board->name == member.name ? board : find(member.name);
 }
 
 Result<std::vector<Board>> Cluster::all() const {

@@ -33,6 +33,8 @@ struct Cluster {
 
   /// By name or address. Fails unless it answers.
   Result<Board> find(std::string_view name) const;
+  /// A replaced board may have come back under its name. The one at the member's address is first.
+  Result<Board> find_member(const Member& member) const;
   /// All boards but those that were removed, the leader last. Fails unless each answers.
   Result<std::vector<Board>> all() const;
   /// A board whose API server is ready: by preference no witness, and the leader. Null without one.

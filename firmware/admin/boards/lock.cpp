@@ -137,6 +137,13 @@ Task<Result<Cluster>> lock_cluster(Context* context, Browse browse) {
   co_return co_await lock_boards(context, std::move(cluster), browse);
 }
 
+Task<Result<Cluster>> find_or_lock_cluster(Context* context, bool dry_run, Browse browse) {
+  if (!dry_run) co_return co_await lock_cluster(context, browse);
+  Result<Cluster> cluster = co_await find_cluster(context, browse);
+  context->confirmed_id.clear();
+  co_return cluster;
+}
+
 Task<Result<Cluster>> lock_if_managed(Context* context) {
   if (context->admin.client_certificate_data.empty()) co_return Cluster();
   Cluster cluster = CO_TRY(co_await survey_without_doubt(context, Browse::never));

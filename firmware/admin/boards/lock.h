@@ -11,6 +11,9 @@ namespace tripod::operations {
 /// context's timeout, and rolls back the trials that an interrupted one has left. The lock is held
 /// until execute() returns.
 Task<Result<Cluster>> lock_cluster(Context* context, Browse browse = Browse::if_missing);
+/// The same, but a dry run takes no lock, and leaves the owner's folder as it is.
+Task<Result<Cluster>> find_or_lock_cluster(Context* context, bool dry_run,
+                                           Browse browse = Browse::if_missing);
 /// The same for the boards that survey() has found. It looks again if they may have changed since.
 Task<Result<Cluster>> lock_boards(Context* context, Cluster cluster, Browse browse);
 /// The same for an operation that also works without the management API. No board answers in the

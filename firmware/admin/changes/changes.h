@@ -12,6 +12,7 @@ struct Change {
   std::string data = "keep";  // or wipe, restore
   bool on_trial = false;
   bool is_move = false;  // the command has chosen the board's new address
+  bool reboots = false;  // as predict_change() has said; only for plans
 };
 
 /// One that changes nothing yet.

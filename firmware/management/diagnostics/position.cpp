@@ -12,6 +12,7 @@ protocol::DataPosition report_of(const etcd::repair::StoredPosition& stored) {
                                   .index = stored.last.index.value,
                                   .revision = stored.revision};
   if (stored.is_log_damaged) position.damage = protocol::DataDamage::log;
+  if (stored.is_state_outvoted) position.damage = protocol::DataDamage::outvoted_state;
   if (stored.is_state_damaged) position.damage = protocol::DataDamage::state;
   for (const etcd::MemberInfo& member : stored.members) {
     position.members.push_back({.id = std::format("{:x}", member.id),

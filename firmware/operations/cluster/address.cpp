@@ -5,11 +5,11 @@
 #include <functional>
 
 #include "firmware/admin/api/session.h"
+#include "firmware/admin/boards/lock.h"
 #include "firmware/admin/consoles/console_access.h"
 #include "firmware/kube/bootstrap/board_services.h"
 #include "firmware/kube/client/config/cluster_info.h"
 #include "firmware/operations/cluster/address_plan.h"
-#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/text.h"

@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/health/thresholds.h"
 #include "firmware/management/protocol.h"
 #include "firmware/node/provisioning/certificates.h"
 #include "firmware/operations/cluster/keys_plan.h"
-#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/provisioning/steps.h"
 #include "platform/base/text.h"

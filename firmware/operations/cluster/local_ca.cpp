@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/admin/consoles/console_access.h"
 #include "firmware/admin/consoles/console_certificate.h"
 #include "firmware/admin/consoles/local_ca.h"
 #include "firmware/operations/cluster/keys_plan.h"
-#include "firmware/operations/cluster/locking.h"
 
 namespace tripod::operations {
 namespace {

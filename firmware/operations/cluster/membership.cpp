@@ -4,13 +4,13 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/backup/restore/restore_folders.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/etcd/api/errors.h"
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/cluster/drain.h"
-#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/cluster/membership_plan.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
@@ -53,6 +53,12 @@ Task<Result<Change>> prepare_rejoin(Context* context, const Cluster* cluster, Bo
 }
 
 }  // namespace
+
+Task<Result<>> wait_until_removed_stops(Context* context, Board board) {
+  if (!board.is_ready()) co_return Result<>{};
+  CO_TRY(co_await wait_until(context, std::move(board), "stops", std::not_fn(&Board::is_ready)));
+  co_return Result<>{};
+}
 
 Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, Board target,
                       const JoinOptions* options) {
@@ -185,6 +191,16 @@ std::unexpected<Error> with_remedy(Error error) {
                  {error.code, "the cluster has no quorum: " + error.message});
 }
 
+/// etcd counts a member for the quorum only five seconds after it has connected.
+Task<Result<json::Value>> remove_once_counted(Context* context, const Cluster* cluster,
+                                              Session session, std::string name) {
+  for (Wait wait(*context, std::chrono::seconds(cluster->has_quorum() ? 10 : 0));;) {
+    auto removed = co_await remove_member(session, name);
+    if (removed || removed.error().message != etcd::outcome::unhealthy.text) co_return removed;
+    CO_TRY(co_await wait.or_fail(std::unexpected(removed.error())));
+  }
+}
+
 std::string describe_removal(const std::string& name, const json::Value& removed) {
   if (json::get_bool(removed, "worker")) return name + ": no longer a worker\n";
   std::vector<std::string_view> members;
@@ -215,14 +231,14 @@ Command board_remove(Context* context, protocol::RemoveBoard request) {
     context->announce(plan);
   }
   context->begin_step("Removing " + name);
-  const auto member = co_await remove_member(session, name);
+  const auto member = co_await remove_once_counted(context, &cluster, session, name);
   if (!member && member.error() != ErrorCode::not_found) co_return with_remedy(member.error());
   const bool was_worker = member && json::get_bool(*member, "worker");
   if (member)
     context->begin_work("removal", {name + " is removed, but may still be listed as a Node",
                                     {},
                                     {remedy::remove_board(name)}});
-  if (was_worker) CO_TRY(co_await wait_until_worker_stops(context, running));
+  if (member) CO_TRY(co_await wait_until_removed_stops(context, running));
   const auto node = co_await remove_node(session, name);
   if (!node && (!member || node.error() == ErrorCode::cancelled))
     co_return std::unexpected(node.error());

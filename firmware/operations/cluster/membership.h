@@ -17,4 +17,8 @@ struct JoinOptions {
 Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, Board target,
                       const JoinOptions* options);
 
+/// Until then, a removed worker would register its Node again, and the next command would count
+/// on a removed member.
+Task<Result<>> wait_until_removed_stops(Context* context, Board board);
+
 }  // namespace tripod::operations

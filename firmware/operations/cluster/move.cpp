@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/admin/consoles/console_access.h"
 #include "firmware/operations/cluster/address.h"
 #include "firmware/operations/cluster/address_plan.h"
-#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/cluster/workers.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/provisioning/relocate.h"

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/cluster/drain.h"
-#include "firmware/operations/cluster/locking.h"
+#include "firmware/operations/cluster/membership.h"
 #include "firmware/operations/cluster/power_plan.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
@@ -34,6 +35,24 @@ Task<Result<>> request_power(Context* context, Board board, PowerAction action) 
   CO_TRY(co_await call(context, board, "POST /v1/power",
                        json::Object{{"action", json::write_fields(action)}}));
   co_return Result<>{};
+}
+
+/// Without an answer, the board may act all the same.
+bool is_refused(const Result<>& requested) {
+  using enum ErrorCode;
+  return !requested &&
+         !std::ranges::contains(std::array{cancelled, timeout, closed}, requested.error().code);
+}
+
+/// `work` is what the owner is told if the operation ends early, unless the board has refused.
+Task<Result<>> request_lasting(Context* context, Board board, PowerAction action,
+                               PendingWork work) {
+  CO_TRY(co_await check_not_interrupted());
+  const auto before = context->pending_work;
+  context->begin_work("power " + board.label(), std::move(work));
+  const Result<> requested = co_await request_power(context, board, action);
+  if (is_refused(requested)) context->pending_work = before;
+  co_return requested;
 }
 
 /// Whether this operation has restarted the board before it was resumed.
@@ -101,9 +120,7 @@ Task<Result<std::string>> drain_and_request(Context* context, Board board, Power
   const auto before_request = context->pending_work;
   keep_cordon(*context, board.name);
   const Result<> requested = co_await request_power(context, board, action);
-  // The board stays up if it has refused.
-  if (!requested && requested.error() != ErrorCode::cancelled)
-    context->pending_work = before_request;
+  if (is_refused(requested)) context->pending_work = before_request;
   CO_TRY(requested);
   co_return now.answers() ? now.status.run : board.status.run;
 }
@@ -130,16 +147,17 @@ Task<Result<>> remove_before_reset(Context* context, const Cluster* cluster, Boa
   // Another board may have failed during the drain.
   CO_TRY(co_await recheck_reset(context, board, plan, request->overrides));
   context->begin_step(std::format("Removing {} from the cluster", board.name));
-  context->begin_work("reset", {board.name + " may have left the cluster, but is not erased",
-                                {},
-                                {remedy::reset_board(board.name)}});
+  context->begin_work("power " + board.label(),
+                      {board.name + " may have left the cluster, but is not erased",
+                       {},
+                       {remedy::reset_board(board.name)}});
   const auto removed = co_await retry(context, std::chrono::seconds(20),
                                       [&] { return remove_member(others, board.name); });
   if (!removed && removed.error() != ErrorCode::not_found) {
     if (!request->overrides.may_skip_removal()) co_return std::unexpected(removed.error());
     CO_TRY(co_await recheck_reset(context, board, plan, request->overrides));
   }
-  if (removed) CO_TRY(co_await wait_until_worker_stops(context, board));
+  if (removed && board.is_worker()) CO_TRY(co_await wait_until_removed_stops(context, board));
   const auto deleted = co_await remove_node(others, board.name);
   CO_TRY(co_await check_not_interrupted());
   if (!deleted) context->warn(deleted.error().message, details_of(deleted.error()));
@@ -214,8 +232,12 @@ Command shutdown(Context* context, protocol::Shutdown request) {
   CO_TRY(co_await context->confirm(notice.plan));
   if (request.all) {
     context->begin_step("Switching off all boards");
-    for (const Board& board : boards)
-      CO_TRY(co_await request_power(context, board, PowerAction::shutdown));
+    for (const Board& board : boards) {
+      CO_TRY(co_await request_lasting(
+          context, board, PowerAction::shutdown,
+          {board.label() +
+           " was told to power off; to start it, unplug its power and plug it in"}));
+    }
   } else {
     CO_TRY(co_await drain_and_request(context, boards[0], PowerAction::shutdown, request.drain,
                                       request.overrides));
@@ -250,10 +272,11 @@ Command board_reset(Context* context, protocol::ResetBoard request) {
   context->console.expect_steps(can_remove ? 3 : 1);
   if (can_remove) CO_TRY(co_await remove_before_reset(context, &now, board, plan, &request));
   context->begin_step("Erasing " + board.label());
-  CO_TRY(co_await request_power(context, board, PowerAction::reset));
-  context->begin_work("reset", {board.label() + " was told to erase itself, which cannot be undone",
+  CO_TRY(
+      co_await request_lasting(context, board, PowerAction::reset,
+                               {board.label() + " was told to erase itself, which cannot be undone",
                                 {},
-                                {remedy::discover()}});
+                                {remedy::discover()}}));
   // A blank card asks for another address. Any other machine stays where it is.
   CO_TRY(co_await wait_until(context, board, "has left", [&](const Board& seen) {
     return seen.name.empty() && (seen.answers() || board.is_card());

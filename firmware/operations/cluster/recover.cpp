@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/admin/changes/profiles.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/operations/cluster/membership.h"
@@ -88,19 +89,32 @@ Task<Result<Board>> go_on_alone(Context* context, const Cluster* cluster, Recove
   co_return co_await wait_ready(context, survivor);
 }
 
+/// A board may have been replaced at another address while the survivor was off.
+std::vector<Member> at_present_addresses(std::vector<Member> members, const Cluster& cluster) {
+  for (Member& member : members) {
+    const Result<Board> board = cluster.find_member(member);
+    if (!board || board->is_worker() || board->address.empty()) continue;
+    member.peer_url = rename_in(member.peer_url, {{member.address, board->address}});
+    member.address = board->address;
+  }
+  return members;
+}
+
 Task<Result<std::vector<Member>>> find_missing(Context* context, const Cluster* cluster,
                                                std::vector<Member> members) {
   std::vector<Member> missing;
   for (const Member& member : members) {
-    auto board = cluster->find(member.name);
+    auto board = cluster->find_member(member);
     const bool is_member =
         std::ranges::contains(cluster->members, member.address, &Member::address);
     const bool is_damaged = board && board->status.damage.has_open_incident();
     // One that joins by itself after an interruption may get its vote at any moment.
-    if (board && !board->is_ready() && !is_damaged && (is_member || board->status.joins)) {
-      board = CO_TRY(co_await wait_until(
-          context, *board, "has joined or given up",
-          [](const Board& now) { return now.is_ready() || !now.status.last_end.empty(); }));
+    if (board && !board->is_ready() && !is_damaged &&
+        (is_member || (board->status.joins && !board->status.etcd))) {
+      board = co_await wait_until(context, *board, "has joined or given up", [](const Board& now) {
+        return now.is_ready() || !now.status.last_end.empty();
+      });
+      if (!board && board.error() == ErrorCode::cancelled) co_return std::unexpected(board.error());
     }
     if (board && board->is_ready()) continue;
     missing.push_back(member);
@@ -148,12 +162,26 @@ Result<Output> leave_missing(Context& context, const std::vector<Member>& missin
                 json::Object{{"complete", false}, {"missing", json::write_fields(names)}}};
 }
 
+/// `named` must be the board from which an unfinished recovery goes on.
+Result<> check_same_survivor(const Cluster& cluster, const Board& survivor,
+                             const std::optional<std::string>& named) {
+  if (!named || TRY(explain({.field = "SURVIVOR"}, cluster.find(*named))).host == survivor.host)
+    return {};
+  return refuse(
+      {.field = "SURVIVOR",
+       .remedies = {remedy::recover().after("to finish that, and set the other data aside"),
+                    remedy::reset_board(survivor.name)
+                        .after("or to go on from " + *named + " instead, first")}},
+      "nothing was changed, because the cluster goes on from {} already", survivor.name);
+}
+
 /// The second half: the survivor serves, and the other members join it.
 Command finish_recovery(Context* context, Board survivor, protocol::Recover request) {
-  const auto members = parse_members(survivor.status.initial_cluster);
   const JoinOptions options{.spares = {request.with}};
   context->begin_step("Looking for blank boards");
   const Cluster cluster = CO_TRY(co_await find_cluster(context, Browse::always));
+  const auto members =
+      at_present_addresses(parse_members(survivor.status.initial_cluster), cluster);
   const auto missing = CO_TRY(co_await find_missing(context, &cluster, members));
   Plan plan{.action = std::format("This finishes the recovery from {}.", survivor.name)};
   std::vector<Board> boards;
@@ -174,8 +202,11 @@ Command finish_recovery(Context* context, Board survivor, protocol::Recover requ
     co_return dry_run_output(plan);
   }
   if (missing.empty()) context->announce(plan);
-  if (!missing.empty() && !co_await context->confirm(plan))
-    co_return leave_missing(*context, missing, {ErrorCode::cancelled, "the answer was not yes"});
+  if (!missing.empty() && !co_await context->confirm(plan)) {
+    const auto declined =
+        explain({.override_flag = "yes"}, {ErrorCode::cancelled, "the answer was not yes"});
+    co_return leave_missing(*context, missing, declined.error());
+  }
   for (std::size_t i = 0; i < missing.size(); ++i) {
     context->begin_step("Adding " + missing[i].name);
     CO_TRY(co_await rejoin(context, &cluster, missing[i], boards[i], &options));
@@ -192,8 +223,7 @@ Command finish_recovery(Context* context, Board survivor, protocol::Recover requ
 Command recover(Context* context, protocol::Recover request) {
   context->begin_step("Checking that the other boards are gone");
   const Browse browse = request.with ? Browse::always : Browse::if_missing;
-  auto finding = request.dry_run ? find_cluster(context, browse) : lock_cluster(context, browse);
-  Cluster cluster = CO_TRY(co_await std::move(finding));
+  Cluster cluster = CO_TRY(co_await find_or_lock_cluster(context, request.dry_run, browse));
   if (!cluster.has_quorum()) {
     context->progress("no quorum; looking again in 15 s, in case an election is under way");
     CO_TRY(co_await async::sleep_for(context->world.clock, election_allowance));
@@ -208,6 +238,7 @@ Command recover(Context* context, protocol::Recover request) {
                                          protocol::ReplaceBoard{.board = "NAME"}, "replace it")
                                          .after("if a board is lost")}},
                        "the cluster has a quorum, and needs no recovery");
+    CO_TRY(check_same_survivor(cluster, *unfinished, request.survivor));
     const Board survivor = CO_TRY(co_await wait_ready(context, *unfinished));
     co_return co_await finish_recovery(context, survivor, request);
   }

@@ -15,7 +15,8 @@ enum class Copy : std::uint8_t {
   running,
   damaged_log,  // the board can go on with the part before the damage
   damaged_state,
-  stopped,  // for a reason that a recovery does not end
+  outvoted_state,  // the board goes on with it only if the owner names it
+  stopped,         // for a reason that a recovery does not end
   empty,
   unknown,  // the board answers, but cannot tell
   absent,
@@ -40,6 +41,8 @@ Candidate candidate_of(const Board& board, const DataPositions& positions) {
   }
   const DataPosition& position = found->second;
   if (position.damage == DataDamage::state) return {&board, Copy::damaged_state, position};
+  if (position.damage == DataDamage::outvoted_state)
+    return {&board, Copy::outvoted_state, position};
   if (position.index == 0) return {&board, Copy::empty, position};
   if (board.status.etcd) return {&board, Copy::running, position};
   const bool is_held_back = !board.status.settings_problem.empty() || !board.status.problem.empty();
@@ -81,6 +84,8 @@ std::string describe_copy(const Candidate& each) {
     case Copy::running: return "has all up to " + entry;
     case Copy::damaged_log: return "has all up to " + entry + "; its log is damaged after that";
     case Copy::damaged_state: return "has a damaged state, from which no cluster can go on";
+    case Copy::outvoted_state:
+      return "has all up to " + entry + ", but its state has differed from the others'";
     case Copy::stopped: return "has all up to " + entry + ", but its server does not start";
     case Copy::empty: return "has no data";
     case Copy::unknown: return "does not run, and cannot tell what it has";
@@ -117,6 +122,9 @@ std::unexpected<Error> refuse_without_survivor(const std::vector<Candidate>& all
     if (each.copy == Copy::stopped) details.remedies.push_back(start_server(board));
     if (each.copy == Copy::unknown)
       details.remedies.push_back(recover_from(each).after("if only its log is damaged"));
+    if (each.copy == Copy::outvoted_state)
+      details.remedies.push_back(
+          recover_from(each).after("to go on although a value may be wrong"));
   }
   details.remedies.push_back(
       remedy::with_placeholder(protocol::Restore{.source = "FILE"}, "restore a backup")
@@ -147,7 +155,8 @@ Result<const Candidate*> choose_named(const std::vector<Candidate>& all, const C
       std::ranges::find(all, board.host, [](const Candidate& each) { return each.board->host; });
   if (found == all.end())
     return refuse({.field = "SURVIVOR"}, "{} has no etcd member", board.label());
-  if (found->can_survive() || found->copy == Copy::unknown) return &*found;
+  if (found->can_survive() || found->copy == Copy::unknown || found->copy == Copy::outvoted_state)
+    return &*found;
   ErrorDetails details{.field = "SURVIVOR", .remedies = {remedy::recover()}};
   if (found->copy == Copy::stopped) details.remedies = {start_server(board)};
   return refuse(std::move(details), "the etcd member of {} does not run:{}", board.label(),
@@ -178,6 +187,9 @@ std::string writes_only_on(const Candidate& other, const Candidate& survivor) {
   if (is_behind(survivor, other))
     return std::format("the newer writes that {} has, up to log entry {}; {} is behind it", name,
                        other.position.index, survivor.board->label());
+  // The survivor's log has a new term since then, so the positions tell nothing.
+  if (survivor.board->status.recovering && other.position.term < survivor.position.term)
+    return std::format("any writes that only {} had when this recovery began", name);
   if (other.copy == Copy::damaged_log)
     return std::format("any writes in the damaged end of the log of {}", name);
   return "";
@@ -206,6 +218,8 @@ Result<RecoveryPlan> plan_recovery(const Cluster& cluster, const DataPositions& 
   plan.pauses.push_back({.kind = PauseKind::server,
                          .subject = name,
                          .text = std::format("the server of {}, while it restarts", name)});
+  if (survivor.copy == Copy::outvoted_state)
+    plan.notes.emplace_back("Some objects may have wrong values. Check them afterwards.");
   if (std::ranges::contains(all, Copy::absent, &Candidate::copy))
     plan.notes.emplace_back(
         "Make sure that the boards which do not answer are dead or switched off, and not just cut "

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "firmware/admin/boards/cluster_facts.h"
+#include "firmware/admin/boards/lock.h"
 #include "firmware/admin/consoles/console_certificate.h"
 #include "firmware/admin/consoles/local_ca.h"
 #include "firmware/health/diagnose.h"
@@ -12,7 +13,6 @@
 #include "firmware/operations/cluster/address.h"
 #include "firmware/operations/cluster/certs.h"
 #include "firmware/operations/cluster/keys_plan.h"
-#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/provisioning/steps.h"
 #include "platform/base/text.h"

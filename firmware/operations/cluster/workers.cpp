@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/backup/restore/restore_folders.h"
 #include "firmware/controllers/addresses/address_pool.h"
 #include "firmware/kube/object.h"
 #include "firmware/node/provisioning/worker_services.h"
-#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/operations.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
@@ -167,12 +167,6 @@ Task<Result<>> register_workers(Context* context, const Cluster* cluster,
     CO_TRY(co_await wait_for_worker(context, session,
                                     {.host = worker.planned.address, .name = worker.planned.name}));
   }
-  co_return Result<>{};
-}
-
-Task<Result<>> wait_until_worker_stops(Context* context, Board board) {
-  if (!board.is_worker() || !board.is_ready()) co_return Result<>{};
-  CO_TRY(co_await wait_until(context, std::move(board), "stops", std::not_fn(&Board::is_ready)));
   co_return Result<>{};
 }
 

@@ -30,8 +30,6 @@ Task<Result<>> add_workers(Context* context, const Cluster* cluster, std::vector
 /// Records the addresses that these workers have now, and waits until they are ready.
 Task<Result<>> register_workers(Context* context, const Cluster* cluster,
                                 std::vector<NewWorker> workers);
-/// A worker that was removed would register its Node again until it has stopped.
-Task<Result<>> wait_until_worker_stops(Context* context, Board board);
 
 /// For a change of the API's address: locks the boards, and fails unless all answer. If the cluster
 /// has no workers, it does nothing and returns no boards.

@@ -81,10 +81,7 @@ Result<std::vector<Board>> assign_boards(const SpareChoice& choice, const Cluste
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     const auto there = std::ranges::find_if(
         spares, [&](const Board& spare) { return !spare.prefix_of(wanted[i].address).empty(); });
-    // A board that was replaced may have come back under the same name.
-    auto own = cluster.find(wanted[i].address);
-    if (!own || own->name != wanted[i].name) own = cluster.find(wanted[i].name);
-    if (own) {
+    if (auto own = cluster.find_member(wanted[i])) {
       boards[i] = std::move(*own);
     } else if (there != spares.end()) {
       boards[i] = std::move(*there);
@@ -269,10 +266,11 @@ Plan plan_roll_out(const Cluster& cluster, const std::vector<Change>& changes) {
   });
   for (const Change& change : changes) {
     const Board& board = change.board;
-    plan.pauses.push_back(
-        {.kind = PauseKind::server,
-         .subject = board.label(),
-         .text = std::format("the server of {}, while it restarts", board.label())});
+    const std::string& name = board.label();
+    plan.pauses.push_back(change.reboots ? Pause{PauseKind::board, name, false,
+                                                 name + " and its pods, while it reboots"}
+                                         : Pause{PauseKind::server, name, false,
+                                                 "the server of " + name + ", while it restarts"});
     const bool is_last_server = servers == 1 && board.is_ready() && board.role == BoardRole::member;
     if (is_last_server || !cluster.check_spare_vote(board.name, {}))
       needed.push_back(board.label());

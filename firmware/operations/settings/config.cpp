@@ -65,15 +65,22 @@ Task<Result<Plan>> check_changes(Context* context, const Cluster* cluster,
   CO_TRY(co_await check_cluster_settings(context, changes, options.overrides));
   std::vector<Change> needed;
   for (const Change& change : *changes) {
-    const auto is_needed = co_await check_change(context, change);
-    if (!is_needed) co_return explain_refusal(*context, change, is_needed.error());
-    if (*is_needed) needed.push_back(change);
+    const auto effect = co_await predict_change(context, change);
+    if (!effect) co_return explain_refusal(*context, change, effect.error());
+    if (!effect->is_needed) continue;
+    needed.push_back(change);
+    needed.back().reboots = effect->reboots;
   }
   co_await warn_of_consequences(context, changes);
   if (needed.empty()) co_return Plan();
-  // The later boards may have a vote to spare once this one has its change.
-  if (!is_only_test)
-    CO_TRY(cluster->check_spare_vote(needed.front().board.name, options.overrides));
+  // The later voters may have a vote to spare once the first one has its change.
+  const auto voter = std::ranges::find_if_not(needed, &Board::is_worker, &Change::board);
+  const Result<> spare = voter == needed.end()
+                             ? Result<>()
+                             : cluster->check_spare_vote(voter->board.name, options.overrides);
+  // Scripts for released versions validate settings by a dry run, whatever the boards' state.
+  if (!spare && !is_only_test)
+    CO_TRY(options.dry_run ? context->doubt(std::unexpected(spare.error())) : spare);
   co_return plan_roll_out(*cluster, needed);
 }
 

@@ -30,6 +30,7 @@ Result<Backup> open_backup(const Context& context, const protocol::Restore& requ
   auto backup = reader.read_cluster(context.world);
   if (!backup) return backup;
   const auto key = context.world.storage.read_file(context.home() + "/pki/ca.key", 1 << 20);
+  if (!key && key.error() != ErrorCode::not_found) return explain({.field = "dir"}, key.error());
   if (!key || *key == backup->authorities.kubernetes.pair().key_pem) return backup;
   if (request.keys_only)
     return refuse({.field = "dir"}, "{} has other CAs than the backup; expected a new folder",

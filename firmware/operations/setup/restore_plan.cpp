@@ -152,9 +152,14 @@ void add_volume_losses(const RestoreFacts& facts, Plan& plan) {
 Result<> choose_restore_targets(const protocol::Restore& request, Site& site, RestoreFacts& facts) {
   const Cluster& found = facts.found;
   for (const std::string& name : holders_of_state(found)) {
-    if (!std::ranges::contains(facts.wanted, name, &Member::name))
-      return refuse({.remedies = {remedy::reset_board(name)}},
-                    "{} is not in the backup; switch it off or reset it first", name);
+    if (std::ranges::contains(facts.wanted, name, &Member::name)) continue;
+    // Without a quorum, it may have the last copy of the cluster's state.
+    if (!found.has_quorum())
+      return refuse({.remedies = {remedy::ready_to_run(protocol::Shutdown{.board = name},
+                                                       "shut " + name + " down")}},
+                    "{} is not in the backup; switch it off first", name);
+    return refuse({.remedies = {remedy::reset_board(name)}},
+                  "{} is not in the backup; switch it off or reset it first", name);
   }
   facts.left_out = TRY(leave_out_boards(request, found, site, facts.wanted));
   facts.boards =

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "firmware/admin/execute.h"
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/status/plans.h"
@@ -240,10 +241,7 @@ Command selftest(Context* context, protocol::RunSelftest request) {
   if ((co_await async::current_scope()).cancelled())
     co_return fail(ErrorCode::cancelled, "interrupted");
   // A reset that has failed is only a finding, so execute() would not end its cordon.
-  for (const auto& [key, work] : std::exchange(context->pending_work, {})) {
-    if (!work.stop || !co_await work.stop())
-      context->warn(work.description, {.remedies = work.remedies});
-  }
+  co_await stop_pending_work(context);
   CO_TRY(write_report(test));
   const bool is_unfit = std::ranges::contains(test.findings, Verdict::unfit, &Finding::verdict);
   Output output{

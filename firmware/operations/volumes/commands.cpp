@@ -4,12 +4,12 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/backup/restore/restore_claim.h"
 #include "firmware/backup/restore/source.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/volumes/claim_pause.h"
 #include "firmware/claims/volumes/volume_plans.h"
-#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/operations.h"
 
 namespace tripod::operations {

@@ -1,9 +1,9 @@
 // `tripod volume repair`: saves a volume as it is, and then lets e2fsck change it.
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/backup/backup_file.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/claims/volumes/volume_plans.h"
-#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/operations.h"
 
 namespace tripod::operations {

@@ -40,6 +40,13 @@ Result<StoredPosition> read_applied(const std::string& path, const std::string& 
   return StoredPosition{.last = {{index}, {term}}, .revision = main_of(newest)};
 }
 
+/// Fails if `read` has failed for another reason than damage, such as a server that has started.
+template <typename T>
+Result<> check_conclusive(const Result<T>& read) {
+  if (read || sqlite::as_damage(read.error()) == ErrorCode::corrupt) return {};
+  return std::unexpected(read.error());
+}
+
 }  // namespace
 
 DataFiles::DataFiles(os::Storage& storage, const Options& options)
@@ -98,11 +105,12 @@ Result<StoredPosition> DataFiles::read_position() {
   const std::string vfs = storage_.vfs_name();
   if (!storage_.exists(state_path_) && !storage_.exists(log_path_)) return StoredPosition();
   TRY(sqlite::check_unlocked(log_path_, vfs));
-  StoredPosition position =
-      read_applied(state_path_, vfs).value_or(StoredPosition{.is_state_damaged = true});
+  const Result<StoredPosition> applied = read_applied(state_path_, vfs);
+  if (storage_.exists(state_path_)) TRY(check_conclusive(applied));
+  StoredPosition position = applied.value_or(StoredPosition{.is_state_damaged = true});
   position.is_log_damaged = marks_.has(RepairMark::rejoin);
-  if (marks_.has(RepairMark::check_state) || marks_.has(RepairMark::replace_state))
-    position.is_state_damaged = true;
+  position.is_state_outvoted = marks_.has(RepairMark::replace_state);
+  if (marks_.has(RepairMark::check_state)) position.is_state_damaged = true;
   if (const auto record =
           storage_.read_file(MemberRecord::path_in(options_.data_dir), MemberRecord::bytes_max)
               .and_then(parse_record))
@@ -110,14 +118,18 @@ Result<StoredPosition> DataFiles::read_position() {
   // Opening would create a log that is missing or empty.
   const auto owner = storage_.exists(log_path_) ? raft::LogStore::owner(log_path_, vfs)
                                                 : std::optional<raft::Identity>();
-  if (!owner && owner.error() == ErrorCode::corrupt) position.is_log_damaged = true;
+  TRY(check_conclusive(owner));
+  if (!owner) position.is_log_damaged = true;
   if (!owner || !*owner) return position;
   // A member that has no peer to ask, or must not heal, sets no mark.
-  if (const auto whole = raft::LogStore::open(log_path_, vfs, **owner, {.is_read_only = true});
-      !whole && whole.error() == ErrorCode::corrupt)
+  auto log = raft::LogStore::open(log_path_, vfs, **owner, {.is_read_only = true});
+  TRY(check_conclusive(log));
+  if (!log) {
     position.is_log_damaged = true;
-  if (auto log = raft::LogStore::open(log_path_, vfs, **owner, {.salvages = true}))
-    position.last = read_tail(*log, position.last, [](const raft::Entry&) {});
+    log = raft::LogStore::open(log_path_, vfs, **owner, {.salvages = true});
+    TRY(check_conclusive(log));
+  }
+  if (log) position.last = read_tail(*log, position.last, [](const raft::Entry&) {});
   return position;
 }
 

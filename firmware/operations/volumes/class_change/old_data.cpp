@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <map>
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/volume_plans.h"
 #include "firmware/kube/volumes/class_change.h"
-#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/volumes/class_change/commands.h"
 #include "firmware/storage/api/objects.h"
 #include "platform/json/items.h"

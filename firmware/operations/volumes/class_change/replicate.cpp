@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/admin/boards/lock.h"
 #include "firmware/apiserver/registry/lifecycle.h"
 #include "firmware/backup/namespaces/choose_backup.h"
 #include "firmware/claims/volumes/claim_pause.h"
@@ -12,7 +13,6 @@
 #include "firmware/kube/volumes/class_change.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/operations/apps/snapshot_reader.h"
-#include "firmware/operations/cluster/locking.h"
 #include "firmware/operations/volumes/class_change/commands.h"
 #include "firmware/storage/api/objects.h"
 #include "platform/async/sync.h"

@@ -51,6 +51,16 @@ class Recovery : public testing::Test {
 
 using Texts = std::vector<std::string>;
 
+TEST_F(Recovery, offers_an_outvoted_state_before_a_backup_but_never_chooses_it) {
+  add_stopped("a", {.term = 3, .index = 400, .damage = DataDamage::outvoted_state});
+  add_absent("b");
+  EXPECT_EQ(advised_commands(), (Texts{"tripod recover a", "", "tripod restore FILE"}));
+  EXPECT_EQ(plan("a").value().survivor.name, "a");
+  add_running("c", {.term = 3, .index = 250});
+  EXPECT_EQ(survivor(), "c");
+  EXPECT_EQ(losers(*plan()), (Texts{"a", "b"}));
+}
+
 TEST_F(Recovery, prefers_a_damaged_log_with_newer_data_to_a_stale_member) {
   add_stopped("a", {.term = 3, .index = 400, .revision = 120, .damage = DataDamage::log});
   add_stopped("b", {.term = 3, .index = 390, .damage = DataDamage::log});
