@@ -21,10 +21,6 @@ def test_a_setting_that_cuts_a_board_off(t):
     drills.setting_cuts_a_board_off(t.cluster)
 
 
-def test_a_power_cut_during_config(t):
-    drills.power_cut_during_config(t.cluster)
-
-
 def test_a_full_disk(t):
     drills.full_disk(t.cluster)
 

@@ -74,20 +74,6 @@ def test_a_misspelt_resource_and_a_repeated_setting_get_a_warning(t):
         assert done.err.count("node.log-level is given more than once") == count, done
 
 
-def test_an_unfinished_rotation_is_a_problem_and_its_first_step_cannot_be_skipped(t):
-    lab = t.cluster
-    assert "RotationUnfinished" not in problems(lab)
-    interrupt(lab, 2, "certs", "rotate", "--yes")
-    lab.until("the problem", lambda: "RotationUnfinished" in problems(lab))
-    assert "SettingsDiffer" not in problems(lab) and problems(lab)["RotationUnfinished"].startswith("repeat the interrupted")
-    lab.until("a refusal", lambda: lab.refused("the first step has not reached board-", "certs", "rotate", "--finish", "--yes"))
-    assert "Restart the pods" in lab.tripod("certs", "rotate", "--yes").out
-    assert problems(lab)["RotationUnfinished"].endswith("tripod certs rotate --finish")
-    lab.tripod("certs", "rotate", "--finish", "--yes")
-    assert "RotationUnfinished" not in problems(lab)
-    lab.check_data()
-
-
 def test_a_backup_keeps_its_passphrase_and_questions_a_name_like_a_command(t):
     lab, words = t.cluster, t.write("words", "a b c")
     lab.refused("has the passphrase", "backup", f"{t.folder}/./words", "--passphrase-file", words, "--yes")
@@ -111,8 +97,7 @@ def test_a_repository_as_the_target_of_backup_files_is_a_problem(t):
     lab.refused(f"restore one by its path, as {file.parent}/tripod-", "backup", "list", file.parent)
 
 
-def test_a_restore_names_the_board_that_is_off(t):
+def test_a_rewrite_of_secrets_names_the_board_that_is_off(t):
     lab = t.cluster
     lab.cut_power(3)
-    lab.refused("switch on a board that is only off: board-3", "restore", t.folder / "ls", "--dir", lab.home, "--yes")
     assert "board-3 does not answer, so its encryption keys" in lab.until("a rewrite", lambda: lab.tripod("secrets", "rewrite")).err

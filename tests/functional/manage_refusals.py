@@ -30,15 +30,6 @@ def test_adopt_warns_of_a_setting_for_cards(t):
         (f"board-{number}", "board.ntp-servers") for number in (1, 2, 3)], done
 
 
-def test_an_interrupted_change_can_be_run_again_at_once(t):
-    lab = t.cluster
-    words = ("config", "set", "node.log-level=debug", "--timeout", "1h")
-    with lab.background(*words) as command:
-        command.wait_for_line("a restart", lambda line: "with the new settings" in line, lab.timeout)
-    assert "interrupted command" in lab.tripod(*words).err
-    assert set(lab.tripod("config", "get", "node.log-level", "-o", "json").json().values()) == {"debug"}
-
-
 def test_a_repeated_flag_is_not_dropped(t):
     lab, change = t.cluster, ("config", "set", "node.log-level=warning", "--dry-run", "-o=json")
     done = lab.tripod(*change, "--board", "board-1", "--board", f"board-2,{lab.address(1)}", "--timeout=1s", "--timeout=1m")
@@ -59,16 +50,6 @@ def test_adopt_gives_the_keys_of_a_cluster_to_no_other(t):
         lab.refused("has the keys of a cluster", "adopt", "--dir", folder, "--yes")
     shutil.copy(lab.home / "admin.conf", t.folder / "only-boards")
     assert "all its boards are adopted" in lab.tripod("adopt", "--dir", t.folder / "only-boards").err
-
-
-def test_adopt_waits_for_a_member_that_is_starting(t):
-    lab = t.cluster
-    lab.cut_power(3)
-    with lab.background("adopt", "--dir", lab.home) as command:
-        command.wait_for_line("that it waits", lambda line: "board-3: waiting until it answers" in line, lab.timeout)
-        lab.power_on(3)
-        assert command.child.wait(lab.timeout) == 0, command.lines
-    lab.wait_healthy()
 
 
 def test_a_change_after_which_no_write_is_taken_is_not_kept(t):

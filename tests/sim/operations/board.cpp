@@ -156,6 +156,10 @@ std::size_t bytes_before_last_commits(BytesView wal) {
 
 }  // namespace
 
+std::string path_on_board(std::string_view name) {
+  return std::format("{}/{}", data_dir, name);
+}
+
 std::string name_of_write(int number) {
   return std::format("write-{:05}", number);
 }
@@ -281,8 +285,7 @@ class BoardMachine::System final : public management::OperatingSystem, public bo
 
   void start() {
     const auto power = [this](management::PowerAction action) -> Result<> {
-      CHECK(action == management::PowerAction::reboot);
-      begin_shutdown(true);
+      begin_shutdown(action != management::PowerAction::shutdown);
       return {};
     };
     supervisor_ = must(appliance::Supervisor::open(

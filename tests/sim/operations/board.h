@@ -12,6 +12,9 @@ namespace tripod::operations::sim {
 inline constexpr const char* settings_file = "/etc/tripod/tripod.ini";
 inline constexpr std::string_view data_dir = "/var/lib/tripod";
 
+/// Of a file in the data directory.
+std::string path_on_board(std::string_view name);
+
 /// The numbers of the client's writes.
 using Writes = std::set<int>;
 std::string name_of_write(int number);
@@ -37,6 +40,8 @@ class BoardMachine final : public Machine {
   bool is_ready() const;
   /// Damage was put into the etcd data that it has now. It may be harmless, or healed.
   bool was_damaged() const;
+  /// Its settings are on trial.
+  bool has_open_change() const { return !read(path_on_board("board/change.json")).empty(); }
   int boots() const { return boots_; }
   /// None for a blank machine.
   const std::optional<node::Config>& config() const;

@@ -22,7 +22,7 @@ class Terminal final : public Console, public os::HostServices {
 
   void progress(std::string_view line) override {
     lan_.trace(std::format("> {}", line));
-    reader_.on_line();
+    reader_.on_line(line);
   }
   void show_plan(const Plan& plan) override {
     open_plan_ = plan;
@@ -74,8 +74,8 @@ Command store_diagnosis(Context* context, Diagnosis* diagnosis) {
   diagnosis->problems = health::diagnose(diagnosis->facts, context->world.clock.wall_now());
   std::string text;
   for (const health::Problem& problem : diagnosis->problems)
-    text += std::format("\n  {} {}: {} -> {}", health::check_of(problem.id).name,
-                        problem.subject.text(), problem.message, problem.fix());
+    text += std::format("\n  {} {}: {} ({}) -> {}", health::check_of(problem.id).name,
+                        problem.subject.text(), problem.message, problem.cause, problem.fix());
   co_return Output{text};
 }
 

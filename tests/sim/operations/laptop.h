@@ -14,7 +14,7 @@ inline constexpr const char* kubeconfig_file = "/owner/lab/admin.conf";
 struct Reader {
   /// The answer to the question about a plan.
   std::function<bool(const Plan&)> accepts = [](const Plan&) { return true; };
-  std::function<void()> on_line = [] {};
+  std::function<void(std::string_view)> on_line = [](std::string_view) {};
 };
 
 /// One run of a command.

@@ -14,7 +14,8 @@ namespace tripod::operations::sim {
 namespace {
 
 /// README.md says what each has found.
-constexpr std::initializer_list<std::uint64_t> seeds_of_found_faults = {43, 60, 85, 88, 577, 1097};
+constexpr std::initializer_list<std::uint64_t> seeds_of_found_faults = {
+    36, 43, 60, 63, 85, 88, 457, 577, 906, 1097, 1226, 1269, 1773};
 
 /// Sets a cluster up in a child process, and gives `use` a function that runs a seed on a copy.
 /// That returns the violation, or else "ok" and the hash of the trace.
@@ -51,6 +52,7 @@ void expect_no_violation(const std::vector<std::uint64_t>& seeds) {
         const std::string outcome = run(seed);
         if (outcome.starts_with("ok ")) continue;
         std::println("TRIPOD_SEED={}: {}", seed, outcome);
+        std::fflush(stdout);
         list += std::format(" {}", seed);
       }
       return list;

@@ -96,7 +96,7 @@ class Owner {
 
   /// Fills in the placeholders. None for a remedy that changes nothing, or that asks for more than
   /// the owner has.
-  std::optional<CommandLine> complete(const Remedy& remedy) const {
+  std::optional<CommandLine> complete(const Remedy& remedy) {
     // The console cannot run this one, so it comes as a text.
     if (const Remedy finish = remedy::finish_rotation(); remedy.external_command == finish.text())
       return finish.command;
@@ -106,6 +106,7 @@ class Owner {
     CommandLine line = *remedy.command;
     if (!remedy.needs_input) return line;
     if (line.command == protocol::Restore::command) return testbed_.restore_command();
+    if (line.command == protocol::MakeBackup::command) return testbed_.backup_command();
     if (line.command == protocol::SetAddress::command)
       return protocol::to_command_line(protocol::SetAddress{{std::string(virtual_prefix)}});
     if (line.command != protocol::SetConfig::command) return std::nullopt;
@@ -160,6 +161,8 @@ class Owner {
     testbed_.lan.trace("== no problem is left");
     if (!testbed_.refresh_roster() || !testbed_.client.write())
       return testbed_.violate("the status has no problem, but the cluster takes no write");
+    // A worker may only now report an outage of the API that has just ended.
+    testbed_.settle(seconds(5));
     for (const Roster* roster : {&testbed_.voters, &testbed_.workers}) {
       for (const auto& [name, board] : *roster) {
         if (!board->is_ready() || board->name() != name)

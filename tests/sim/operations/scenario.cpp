@@ -6,6 +6,7 @@
 #include "firmware/protocol/requests/requests.h"
 #include "platform/base/text.h"
 #include "tests/sim/operations/owner.h"
+#include "tests/sim/operations/snapshot.h"
 
 namespace tripod::operations::sim {
 namespace {
@@ -30,17 +31,6 @@ struct Operation {
 };
 
 enum class Interruption : std::uint8_t { none, laptop_power, ctrl_c, board_power };
-
-/// All that a refusal must leave as it is.
-using Snapshot = std::map<std::string, Bytes>;
-
-std::string path_on_board(std::string_view name) {
-  return std::format("{}/{}", data_dir, name);
-}
-
-bool has_open_change(const BoardMachine* board) {
-  return !board->read(path_on_board("board/change.json")).empty();
-}
 
 class Scenario {
  public:
@@ -174,6 +164,7 @@ class Scenario {
 
   void run_any_operation() {
     const bool has_quorum = testbed_.refresh_roster();
+    if (has_quorum) maybe_removed_.clear();
     if (!has_quorum && random_.chance(0.75)) return random_.chance(0.85) ? recover() : restore();
     Roster all = testbed_.voters;
     all.insert(testbed_.workers.begin(), testbed_.workers.end());
@@ -221,7 +212,7 @@ class Scenario {
     const auto has_it = [=](const BoardMachine& board) {
       if (!is_for_workers && board.config() && board.config()->is_worker()) return true;
       return board.settings_in_use().contains(std::format("{} = {}", key, value)) &&
-             !has_open_change(&board);
+             !board.has_open_change();
     };
     perform({.line = to_command_line(protocol::SetConfig{.settings = {name + "=" + value}}),
              .find_untruth = [&] { return find_board_without("runs without the setting", has_it); },
@@ -233,7 +224,7 @@ class Scenario {
     const auto trusts_next = [this](const BoardMachine& board) {
       const Bytes next = testbed_.laptop.read(std::string(home_folder) + "/pki/next-ca.crt");
       return !next.empty() && board.read(path_on_board("pki/ca.crt")).contains(next) &&
-             !has_open_change(&board);
+             !board.has_open_change();
     };
     const bool has_begun = perform(
         {.line = to_command_line(protocol::RotateCertificates{}),
@@ -242,7 +233,7 @@ class Scenario {
     if (!has_begun || random_.chance(0.4)) return;
     const auto has_only_new = [&](const BoardMachine& board) {
       const Bytes own = board.read(path_on_board("pki/ca.crt"));
-      return own == testbed_.authority() && own != old && !has_open_change(&board);
+      return own == testbed_.authority() && own != old && !board.has_open_change();
     };
     const bool has_finished =
         perform({.line = to_command_line(protocol::RotateCertificates{.finish = true}),
@@ -288,7 +279,7 @@ class Scenario {
       return testbed_.voters.contains(name) || testbed_.workers.contains(name) ? "it is listed"
                                                                                : "";
     };
-    perform({to_command_line(protocol::RemoveBoard{.board = name}), find_untruth, 3});
+    perform_removal(name, {to_command_line(protocol::RemoveBoard{.board = name}), find_untruth, 3});
   }
 
   void replace(const std::string& name, BoardMachine* board) {
@@ -303,7 +294,11 @@ class Scenario {
     const auto find_untruth = [&] {
       return board->name() == name ? find_untruth_of_joining(board) : "the board has another name";
     };
-    perform({to_command_line(request), find_untruth, 45});
+    perform_removal(name, {to_command_line(request), find_untruth, 45});
+  }
+
+  void perform_removal(const std::string& name, const Operation& operation) {
+    if (!perform(operation) && has_struck_) maybe_removed_.insert(name);
   }
 
   void recover() {
@@ -311,14 +306,16 @@ class Scenario {
     const std::vector<BoardMachine*> running = running_voters();
     if (!running.empty() && random_.chance(0.2)) request.survivor = running.front()->name();
     std::vector<BoardMachine*> voters;
-    for (BoardMachine* board : testbed_.voters | std::views::values) {
+    std::vector<BoardMachine*> members;  // for sure
+    for (const auto& [name, board] : testbed_.voters) {
+      if (!maybe_removed_.contains(name)) members.push_back(board);
       // The plan asks the owner to make sure of that.
       if (!board->is_on()) board->destroy();
       voters.push_back(board);
     }
     provide_blank_machines(testbed_, random_.chance(0.8) ? voters : std::vector<BoardMachine*>());
     const auto find_untruth = [&]() -> std::string {
-      for (const BoardMachine* board : voters) {
+      for (const BoardMachine* board : members) {
         if (std::string untruth = find_untruth_of_joining(board); !untruth.empty()) return untruth;
         if (board->config()->etcd.options.force_new_cluster) return "force-new-cluster is set";
       }
@@ -359,40 +356,6 @@ class Scenario {
   }
 
   // Checks
-
-  /// None while the boards change by themselves.
-  std::optional<Snapshot> take_snapshot() {
-    Snapshot snapshot;
-    for (const std::string& path : testbed_.laptop.disk().paths())
-      snapshot["the laptop's " + path] = testbed_.laptop.read(path);
-    for (BoardMachine* board : testbed_.boards) {
-      if (!board->is_on()) continue;
-      if (has_open_change(board) ||
-          (board->config() && board->config()->joins() && !board->is_ready()))
-        return std::nullopt;
-      for (const std::string& path : board->disk().paths()) {
-        if (path == settings_file || path.contains("/pki/") || path.ends_with("/identity.json"))
-          snapshot[board->ip() + path] = board->read(path);
-      }
-      snapshot["the boots and the etcd folder of " + board->ip()] =
-          std::format("{} {}", board->boots(), board->files().version_of(path_on_board("etcd")));
-    }
-    // A board that heals is a new member.
-    if (!testbed_.has_damage()) testbed_.refresh_roster();
-    for (const Roster* roster : {&testbed_.voters, &testbed_.workers}) {
-      for (const auto& [name, board] : *roster) snapshot["the member " + name] = board->ip();
-    }
-    return snapshot;
-  }
-
-  void check_unchanged(const Snapshot& before, const std::string& refusal) {
-    Snapshot changed;
-    std::ranges::set_symmetric_difference(before, take_snapshot().value_or(Snapshot()),
-                                          std::inserter(changed, changed.end()));
-    if (!changed.empty())
-      testbed_.violate(
-          std::format("a refusal has changed {}: {}", changed.begin()->first, refusal));
-  }
 
   /// Returns what is still untrue after `limit`.
   std::string wait_for_goal(const Operation& operation, Duration limit) {
@@ -436,9 +399,9 @@ class Scenario {
       });
     };
     lan_.before_file_change = count_step;
-    const Invocation& invocation =
-        testbed_.run(operation.line, {.on_line = [&] { count_step(testbed_.laptop); }},
-                     operation.names_survivor);
+    const Invocation& invocation = testbed_.run(
+        operation.line, {.on_line = [&](std::string_view) { count_step(testbed_.laptop); }},
+        operation.names_survivor);
     *is_running = false;
     lan_.before_file_change = [](Machine&) {};
     CHECK(lan_.run_until([this] { return machines_off_ == 0; }, seconds(20)));
@@ -449,7 +412,7 @@ class Scenario {
   bool perform(const Operation& operation) {
     const std::string text = operation.line.text();
     note(text);
-    const std::optional<Snapshot> before = take_snapshot();
+    const std::optional<Snapshot> before = take_snapshot(testbed_);
     const bool had_damage = testbed_.has_damage();
     const bool is_declined = random_.chance(0.05);
     const auto kind = !is_declined && random_.chance(0.55)
@@ -480,7 +443,7 @@ class Scenario {
     const bool may_stop_halfway = had_damage || lacks_machines_;
     if (!has_struck_) {
       if (before && !(invocation->has_begun && may_stop_halfway))
-        check_unchanged(*before, invocation->failure());
+        check_unchanged(testbed_, *before, invocation->failure());
       return false;
     }
     if (may_stop_halfway) return false;
@@ -495,6 +458,7 @@ class Scenario {
   Random& random_;
   std::vector<std::string> story_;
   std::map<std::string, std::string> values_;  // that the owner wants settings to have
+  std::set<std::string> maybe_removed_;  // by an interrupted command, since the roster was read
   bool has_struck_ = false;
   bool lacks_machines_ = false;  // for the members that `recover` has to bring back
   int machines_off_ = 0;         // by an interruption
