@@ -38,7 +38,8 @@ Command execute(Context* context, Command operation) {
   co_await context->close();
   if (!output || context->confirmed_id.empty()) co_return output;
   // Only the restore that has recorded two ids knows which of them stays.
-  if (context->expected_ids.size() > 1) co_return output;
+  // An unreadable id may be that of another cluster.
+  if (context->expected_ids.size() > 1 || !check_id_readable(*context)) co_return output;
   // The folder may be read-only; the addresses in it identify the cluster then.
   std::ignore = record_cluster(*context, {context->confirmed_id});
   co_return output;

@@ -47,6 +47,13 @@ std::set<std::string> recorded_ids(const Context& context, const std::string& fo
 
 }  // namespace
 
+Result<> check_id_readable(const Context& context) {
+  const std::string file = identity_file(context.home());
+  const auto text = context.world.storage.read_file(file, 4096);
+  if (text || !context.world.storage.exists(file)) return {};
+  return wrap("a restored copy of the cluster cannot be told from it", text.error());
+}
+
 Identification identify(std::vector<Board> boards, const Expectation& expected) {
   std::vector<Board> anchors;
   bool has_copy_at_address = false;
@@ -93,6 +100,8 @@ Result<> expect_recorded_cluster(Context& context) {
         "older than the last rotation of the CAs",
         home, file);
   }
+  if (const Result<> readable = check_id_readable(context); !readable)
+    TRY(context.doubt(std::unexpected(readable.error())));
   const auto of_kubeconfig = recorded_ids(context, management::folder_of(file));
   context.expected_ids = recorded_ids(context, home);
   const auto is_id = [](const std::string& id) {

@@ -39,6 +39,8 @@ Result<> expect_recorded_cluster(Context& context);
 /// while a restore replaces one by another.
 Result<> record_cluster(const Context& context, const std::set<std::string>& ids);
 bool has_recorded_id(const Context& context);
+/// Fails if the folder has an id that cannot be read.
+Result<> check_id_readable(const Context& context);
 std::string identity_file(const std::string& folder);
 
 }  // namespace tripod::operations

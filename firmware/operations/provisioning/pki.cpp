@@ -50,6 +50,10 @@ class Folder {
       if (!opened) return wrap(path_ + "/" + name, opened.error());
       return opened;
     }
+    // A new CA would replace the certificates by which a running cluster is reached.
+    if (const std::string base = path_ + "/" + name; world_.storage.exists(base + ".crt"))
+      return refuse({.field = "dir"},
+                    "{0}.key is missing; put it back, or remove {0}.crt for a new CA", base);
     auto made = pki::Authority::create(common_name, authority_lifetime, world_.clock.wall_now(),
                                        world_.entropy);
     if (!made) return made;

@@ -194,6 +194,9 @@ Result<Profile> profile_at_home(const Context& context, const std::string& name)
 Task<Result<>> check_keys_unused(const Context* context) {
   const std::string home = context->home();
   const auto keys = Authorities::read(context->world, home + "/pki/");
+  const auto has = [&](const char* file) { return context->world.storage.exists(home + file); };
+  if (!keys && has("/pki/ca.crt") && has("/pki/etcd-ca.crt"))
+    co_return explain({.field = "dir"}, keys.error());
   if (!keys) co_return Result<>{};
   Context owner = *context;
   CO_TRY(log_in_as(owner, *keys, "https://unused", "kubernetes-admin"));
@@ -288,11 +291,25 @@ Result<> check_recorded_roles(const Context& context, const protocol::Adopt& req
   return {};
 }
 
+/// recorded_boards() leaves out a board whose settings cannot be read.
+Result<> check_recorded_settings(const Context& context) {
+  os::Storage& storage = context.world.storage;
+  const auto recorded = recorded_boards(context);
+  for (const std::string& name : TRY(storage.list(context.home()))) {
+    if (recorded.contains(name) || !storage.exists(context.home() + "/" + name + "/tripod.ini"))
+      continue;
+    const Profile profile = TRY(profile_at_home(context, name));
+    TRY(profile.config());
+  }
+  return {};
+}
+
 /// The folder is of `tripod init`, or of an adoption that was interrupted.
 Task<Result<Adoption>> plan_from_folder(Context* context, const protocol::Adopt* request) {
   context->progress(std::format("{} has a cluster's files already: they count in place of flags",
                                 context->home()));
   CO_TRY(log_in_at_home(*context));
+  CO_TRY(check_recorded_settings(*context));
   const Cluster found = CO_TRY(co_await survey_without_doubt(context, Browse::always));
   std::vector<Member> wanted;
   for (const auto& [name, address] : recorded_boards(*context)) {
