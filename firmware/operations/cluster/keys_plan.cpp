@@ -46,10 +46,10 @@ Plan plan_local_ca_change(LocalCaFacts facts, const protocol::ManageLocalCa& req
 
 Result<Plan> plan_renewal(const Cluster& cluster, std::vector<Change> expired,
                           const std::vector<Change>& rolling, Overrides overrides) {
-  // The boards whose certificates have expired bring their votes back first.
-  for (const Change& change : rolling) {
-    if (expired.empty()) TRY(cluster.check_spare_vote(change.board.name, overrides));
-  }
+  // The boards whose certificates have expired, or that are down, bring their votes back first.
+  const auto voter = std::ranges::find_if_not(rolling, &Board::is_worker, &Change::board);
+  if (expired.empty() && voter != rolling.end())
+    TRY(cluster.check_spare_vote(voter->board.name, overrides));
   const bool stops_ready_boards =
       expired.size() > 1 && std::ranges::any_of(expired, &Board::is_ready, &Change::board);
   std::vector<Change> all = std::move(expired);
