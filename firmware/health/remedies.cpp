@@ -50,6 +50,10 @@ Remedy reboot(const std::string& board) {
   return ready_to_run(protocol::Reboot{.boards = {board}}, "reboot " + board);
 }
 
+Remedy shut_down(const std::string& board) {
+  return ready_to_run(protocol::Shutdown{.board = board}, "shut " + board + " down");
+}
+
 Remedy uncordon(const std::string& board) {
   return ready_to_run(protocol::UncordonBoard{.board = board}, "let " + board + " take pods again");
 }

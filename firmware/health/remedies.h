@@ -32,6 +32,7 @@ Remedy replace_board(const std::string& board);
 Remedy remove_board(const std::string& board);
 Remedy reset_board(const std::string& board);
 Remedy reboot(const std::string& board);
+Remedy shut_down(const std::string& board);
 Remedy uncordon(const std::string& board);
 Remedy recover(const std::string& survivor = "");
 Remedy move_cluster();

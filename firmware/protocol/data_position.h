@@ -18,6 +18,7 @@ struct DataPosition {
   std::uint64_t index = 0;
   std::int64_t revision = 0;  // of the state; the entries that it has not applied yet add to it
   DataDamage damage = {};
+  bool is_removed = false;               // so its server starts only with force-new-cluster
   std::vector<PeerReport> members = {};  // as a member that does not run has recorded them
 
   static void fields(auto& self, auto visit) {
@@ -25,6 +26,7 @@ struct DataPosition {
     visit("index", self.index);
     visit("revision", self.revision);
     visit("damage", self.damage, json::Empty::omitted);
+    visit("removed", self.is_removed, json::Empty::omitted);
     visit("members", self.members);
   }
 };

@@ -74,10 +74,8 @@ void add_members(Cluster& cluster) {
     // One that is about to join is no member yet, either.
     const bool was_member =
         board.status.joins ? !board.status.last_end.empty() : !board.status.initial_cluster.empty();
-    // One that was replaced at another address has the name of a member, but its server ends.
-    const bool has_name = std::ranges::contains(cluster.members, board.name, &Member::name) &&
-                          (board.status.etcd || board.status.last_end.empty());
-    board.is_removed = report.has_leader && was_member && !board.is_ready() && !has_name &&
+    board.is_removed = report.has_leader && was_member && !board.is_ready() &&
+                       !std::ranges::contains(cluster.members, board.name, &Member::name) &&
                        !std::ranges::contains(cluster.members, board.address, &Member::address);
   }
 }

@@ -68,6 +68,22 @@ bool has_other_id_than_leader(const ClusterFacts& facts, const BoardFacts& board
          });
 }
 
+/// Whether the leader has a member of this name at an address that the board lacks.
+bool may_be_replaced(const ClusterFacts& facts, const BoardFacts& board) {
+  const auto leader = std::ranges::find_if(facts.boards, &BoardFacts::leads);
+  if (leader == facts.boards.end()) return false;
+  const std::vector<protocol::PeerReport>& members = leader->status.etcd->members;
+  const auto member = std::ranges::find(members, board.name, &protocol::PeerReport::name);
+  if (member == members.end()) return false;
+  const auto is_in_url = [&](std::string_view prefix) {
+    const std::string_view ip = prefix.substr(0, prefix.find('/'));
+    return member->peer_url.contains(ip.contains(':') ? std::format("[{}]", ip)
+                                                      : std::format("/{}:", ip));
+  };
+  return !is_in_url(board.address) &&
+         std::ranges::none_of(board.status.network.addresses, is_in_url);
+}
+
 /// Only the first cause is reported.
 std::optional<Problem> server_problem(const ClusterFacts& facts, const BoardFacts& board,
                                       WallTime now) {
@@ -106,11 +122,15 @@ std::optional<Problem> server_problem(const ClusterFacts& facts, const BoardFact
   if (!board.is_ready() && (facts.has_quorum || facts.voters.size() == 1 || !ended.empty())) {
     const bool is_lost = status.last_exit == protocol::ExitReason::data_lost;
     const std::string waits_for = status.detail.empty() ? "starting" : status.detail;
-    return with_cause({is_lost ? CheckId::data_damaged : CheckId::server_down,
-                       {name},
-                       ended.empty() ? "not ready" : "the server ended",
-                       {is_lost ? remedy::replace_board(name) : remedy::show_log(name)}},
-                      ended.empty() ? waits_for : ended);
+    Problem down = with_cause({is_lost ? CheckId::data_damaged : CheckId::server_down,
+                               {name},
+                               ended.empty() ? "not ready" : "the server ended",
+                               {is_lost ? remedy::replace_board(name) : remedy::show_log(name)}},
+                              ended.empty() ? waits_for : ended);
+    if (!is_lost && !ended.empty() && may_be_replaced(facts, board))
+      down.remedies.push_back(
+          remedy::replace_board(name).after("if a board that had replaced it is lost"));
+    return down;
   }
   if (ended.empty() || !is_restart_news(status, now)) return std::nullopt;
   return with_cause({CheckId::server_restarted,

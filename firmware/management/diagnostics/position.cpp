@@ -10,7 +10,8 @@ namespace {
 protocol::DataPosition report_of(const etcd::repair::StoredPosition& stored) {
   protocol::DataPosition position{.term = stored.last.term.value,
                                   .index = stored.last.index.value,
-                                  .revision = stored.revision};
+                                  .revision = stored.revision,
+                                  .is_removed = stored.is_removed};
   if (stored.is_log_damaged) position.damage = protocol::DataDamage::log;
   if (stored.is_state_outvoted) position.damage = protocol::DataDamage::outvoted_state;
   if (stored.is_state_damaged) position.damage = protocol::DataDamage::state;

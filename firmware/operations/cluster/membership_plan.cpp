@@ -113,7 +113,9 @@ Plan plan_joining_anew(const Cluster& cluster, const Board& board) {
   plan.action = name + " sets its etcd data aside and gets a new copy. Its volumes stay.";
   plan.losses.push_back(loss_of_board(name, "the copy of the cluster's state on " + name));
   for (const Member& other : cluster.members) {
-    if (other.name != name || other.address == board.address) continue;
+    if (other.name != name || other.address == board.address ||
+        !board.prefix_of(other.address).empty())
+      continue;
     plan.losses.push_back(loss_of_board(
         name,
         std::format("the data of the other {}, at {}, which is removed", name, other.address)));

@@ -40,6 +40,12 @@ Task<Result<DataPositions>> read_positions(Context* context, const Cluster* clus
 Task<Result<Board>> set_force(Context* context, Board board, std::vector<Member> members,
                               bool force) {
   Change change = CO_TRY(co_await draft_change(context, std::move(board)));
+  // A member that was removed does not list itself.
+  if (const std::string& name = change.board.name;
+      !std::ranges::contains(members, name, &Member::name)) {
+    const node::Config config = CO_TRY(change.next.config());
+    members.push_back({name, config.etcd.options.initial_advertise_peer_urls.at(0)});
+  }
   CO_TRY(set_members(change.next, members, "existing"));
   if (force) CO_TRY(change.next.set("etcd.force-new-cluster", "true"));
   change.next.set_recovering(force);
@@ -89,11 +95,23 @@ Task<Result<Board>> go_on_alone(Context* context, const Cluster* cluster, Recove
   co_return co_await wait_ready(context, survivor);
 }
 
+/// A board that was replaced may have come back. A blank one at the member's address goes first.
+Cluster without_replaced_boards(Cluster cluster, const std::vector<Member>& members) {
+  std::erase_if(cluster.boards, [&](const Board& board) {
+    const auto member = std::ranges::find(members, board.name, &Member::name);
+    return member != members.end() && board.address != member->address && !board.is_ready() &&
+           std::ranges::contains(cluster.spares, member->address, &Board::host);
+  });
+  return cluster;
+}
+
 /// A board may have been replaced at another address while the survivor was off.
 std::vector<Member> at_present_addresses(std::vector<Member> members, const Cluster& cluster) {
   for (Member& member : members) {
     const Result<Board> board = cluster.find_member(member);
-    if (!board || board->is_worker() || board->address.empty()) continue;
+    if (!board || board->is_worker() || board->address.empty() || is_recovering(*board) ||
+        !board->prefix_of(member.address).empty())
+      continue;
     member.peer_url = rename_in(member.peer_url, {{member.address, board->address}});
     member.address = board->address;
   }
@@ -167,21 +185,24 @@ Result<> check_same_survivor(const Cluster& cluster, const Board& survivor,
                              const std::optional<std::string>& named) {
   if (!named || TRY(explain({.field = "SURVIVOR"}, cluster.find(*named))).host == survivor.host)
     return {};
-  return refuse(
-      {.field = "SURVIVOR",
-       .remedies = {remedy::recover().after("to finish that, and set the other data aside"),
-                    remedy::reset_board(survivor.name)
-                        .after("or to go on from " + *named + " instead, first")}},
-      "nothing was changed, because the cluster goes on from {} already", survivor.name);
+  ErrorDetails details{
+      .field = "SURVIVOR",
+      .remedies = {remedy::recover().after("to finish that, and set the other data aside")}};
+  if (cluster.members.size() == 1)
+    details.remedies.push_back(
+        remedy::shut_down(survivor.name).after("or, to go on from " + *named + ", first"));
+  return refuse(std::move(details),
+                "nothing was changed, because the cluster goes on from {} already", survivor.name);
 }
 
 /// The second half: the survivor serves, and the other members join it.
 Command finish_recovery(Context* context, Board survivor, protocol::Recover request) {
   const JoinOptions options{.spares = {request.with}};
   context->begin_step("Looking for blank boards");
-  const Cluster cluster = CO_TRY(co_await find_cluster(context, Browse::always));
-  const auto members =
-      at_present_addresses(parse_members(survivor.status.initial_cluster), cluster);
+  const auto recorded = parse_members(survivor.status.initial_cluster);
+  const Cluster cluster =
+      without_replaced_boards(CO_TRY(co_await find_cluster(context, Browse::always)), recorded);
+  const auto members = at_present_addresses(recorded, cluster);
   const auto missing = CO_TRY(co_await find_missing(context, &cluster, members));
   Plan plan{.action = std::format("This finishes the recovery from {}.", survivor.name)};
   std::vector<Board> boards;

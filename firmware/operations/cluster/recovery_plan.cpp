@@ -14,6 +14,7 @@ using protocol::DataPosition;
 enum class Copy : std::uint8_t {
   running,
   damaged_log,  // the board can go on with the part before the damage
+  removed,      // from the cluster, with whole data
   damaged_state,
   outvoted_state,  // the board goes on with it only if the owner names it
   stopped,         // for a reason that a recovery does not end
@@ -28,7 +29,9 @@ struct Candidate {
   Copy copy = Copy::absent;
   DataPosition position = {};  // the term is 0 on a running board of release 0.4.0 or older
 
-  bool can_survive() const { return copy == Copy::running || copy == Copy::damaged_log; }
+  bool can_survive() const {
+    return copy == Copy::running || copy == Copy::damaged_log || copy == Copy::removed;
+  }
 };
 
 Candidate candidate_of(const Board& board, const DataPositions& positions) {
@@ -49,7 +52,9 @@ Candidate candidate_of(const Board& board, const DataPositions& positions) {
   // A member that has no peer to ask sets no mark, and ends.
   const bool has_damaged_log = position.damage == DataDamage::log ||
                                board.status.last_exit == protocol::ExitReason::data_lost;
-  return {&board, has_damaged_log && !is_held_back ? Copy::damaged_log : Copy::stopped, position};
+  if (is_held_back) return {&board, Copy::stopped, position};
+  if (has_damaged_log) return {&board, Copy::damaged_log, position};
+  return {&board, position.is_removed ? Copy::removed : Copy::stopped, position};
 }
 
 /// As Raft compares logs.
@@ -83,6 +88,7 @@ std::string describe_copy(const Candidate& each) {
   switch (each.copy) {
     case Copy::running: return "has all up to " + entry;
     case Copy::damaged_log: return "has all up to " + entry + "; its log is damaged after that";
+    case Copy::removed: return "has all up to " + entry + ", when it was removed from the cluster";
     case Copy::damaged_state: return "has a damaged state, from which no cluster can go on";
     case Copy::outvoted_state:
       return "has all up to " + entry + ", but its state has differed from the others'";
@@ -107,24 +113,26 @@ Remedy recover_from(const Candidate& survivor) {
 }
 
 Remedy start_server(const Board& board) {
-  return (board.status.settings_problem.empty() ? remedy::show_log(board.label())
-                                                : remedy::edit_settings(board.label()))
-      .after("to let its server start");
+  if (!board.status.settings_problem.empty())
+    return remedy::edit_settings(board.label()).after("to let its server start");
+  return remedy::show_log(board.label()).after("if its server does not start within a minute");
+}
+
+/// For a copy that is not chosen as it is.
+Remedy remedy_to_use(const Candidate& each) {
+  if (each.copy == Copy::absent) return remedy::advice("switch " + each.board->label() + " on");
+  if (each.copy == Copy::stopped) return start_server(*each.board);
+  return recover_from(each).after(each.copy == Copy::unknown
+                                      ? "if only its log is damaged"
+                                      : "to go on although a value may be wrong");
 }
 
 /// No board can go on as it is. A backup is the last resort.
 std::unexpected<Error> refuse_without_survivor(const std::vector<Candidate>& all) {
   ErrorDetails details;
   for (const Candidate& each : all) {
-    const Board& board = *each.board;
-    if (each.copy == Copy::absent)
-      details.remedies.push_back(remedy::advice("switch " + board.label() + " on"));
-    if (each.copy == Copy::stopped) details.remedies.push_back(start_server(board));
-    if (each.copy == Copy::unknown)
-      details.remedies.push_back(recover_from(each).after("if only its log is damaged"));
-    if (each.copy == Copy::outvoted_state)
-      details.remedies.push_back(
-          recover_from(each).after("to go on although a value may be wrong"));
+    if (each.copy != Copy::damaged_state && each.copy != Copy::empty)
+      details.remedies.push_back(remedy_to_use(each));
   }
   details.remedies.push_back(
       remedy::with_placeholder(protocol::Restore{.source = "FILE"}, "restore a backup")
@@ -136,11 +144,11 @@ Result<const Candidate*> choose_newest(const std::vector<Candidate>& all) {
   const Candidate* best = newest_of(all, [](const Candidate& each) { return each.can_survive(); });
   if (best == nullptr) return refuse_without_survivor(all);
   for (const Candidate& each : all) {
-    const bool is_ahead = each.copy == Copy::stopped && is_behind(*best, each);
+    const bool is_ahead =
+        (each.copy == Copy::stopped || each.copy == Copy::outvoted_state) && is_behind(*best, each);
     if (!is_ahead && each.copy != Copy::unknown) continue;
     return refuse({.field = "SURVIVOR",
-                   .remedies = {is_ahead ? start_server(*each.board)
-                                         : recover_from(each).after("if only its log is damaged"),
+                   .remedies = {remedy_to_use(each),
                                 recover_from(*best).after("to give up the newer writes")}},
                   "{} {} newer data than {}:{}", each.board->label(), is_ahead ? "has" : "may have",
                   best->board->label(), list_copies(all));

@@ -155,8 +155,7 @@ Result<> choose_restore_targets(const protocol::Restore& request, Site& site, Re
     if (std::ranges::contains(facts.wanted, name, &Member::name)) continue;
     // Without a quorum, it may have the last copy of the cluster's state.
     if (!found.has_quorum())
-      return refuse({.remedies = {remedy::ready_to_run(protocol::Shutdown{.board = name},
-                                                       "shut " + name + " down")}},
+      return refuse({.remedies = {remedy::shut_down(name)}},
                     "{} is not in the backup; switch it off first", name);
     return refuse({.remedies = {remedy::reset_board(name)}},
                   "{} is not in the backup; switch it off or reset it first", name);

@@ -186,6 +186,24 @@ TEST(FailurePaths, boards_without_the_role_balancer_find_backends_for_a_later_vi
   EXPECT_EQ(play({.has_virtual_ip = false}, later_virtual_ip), "");
 }
 
+void folder_with_faults(Script& test) {
+  const auto in_home = [](std::string_view name) {
+    return std::format("{}/{}", home_folder, name);
+  };
+  os::Storage& files = test.laptop.files();
+  CHECK(files.replace_file(in_home("board-3/tripod.ini"), "[node]\nnmae = x\n", 0600).has_value());
+  test.refuse("nmae", to_command_line(protocol::Adopt{.common = {.dir = home_folder}}));
+  CHECK(files.remove_file(in_home("pki/ca.key")).has_value());
+  CHECK(files.rename_file(in_home("admin.conf"), "/owner/elsewhere.conf").has_value());
+  provide_blank_machines(test, {test.boards[4]});
+  test.refuse("ca.key", to_command_line(protocol::Adopt{.common = {.dir = home_folder}}));
+  CHECK(files.rename_file("/owner/elsewhere.conf", in_home("admin.conf")).has_value());
+}
+
+TEST(FailurePaths, adopt_skips_no_invalid_settings_and_replaces_no_ca_that_lacks_its_key) {
+  EXPECT_EQ(play({}, folder_with_faults), "");
+}
+
 void second_survivor(Script& test) {
   BoardMachine* late = test.voters.at("board-2");
   late->cut_power();
@@ -197,10 +215,33 @@ void second_survivor(Script& test) {
   test.lan.run_for(seconds(20));
   test.refuse("goes on from board-1 already",
               to_command_line(protocol::Recover{.survivor = "board-2"}));
+  test.succeed(to_command_line(protocol::Shutdown{.board = "board-1"}));
+  test.lan.run_for(seconds(60));  // until its server is started again
+  test.voters["board-2"] = late;
+  const Invocation& second =
+      test.run(to_command_line(protocol::Recover{.survivor = "board-2"}), {}, true);
+  test.expect(second.failure().contains("serves again") && late->is_ready(), "board-2 to go on");
 }
 
 TEST(FailurePaths, an_unfinished_recovery_does_not_ignore_another_survivor) {
   EXPECT_EQ(play({}, second_survivor), "");
+}
+
+void removed_survivor(Script& test) {
+  BoardMachine* removed = test.voters.at("board-3");
+  test.succeed(to_command_line(protocol::RemoveBoard{.board = "board-3"}));
+  for (const char* name : {"board-1", "board-2"}) test.voters.at(name)->start_blank();
+  test.lan.run_for(seconds(10));
+  const Writes held = removed->stored_writes();
+  test.succeed(to_command_line(protocol::Recover{}));
+  test.expect(
+      !held.empty() && std::ranges::includes(test.client.read(*removed).value_or(Writes()), held),
+      "the writes of board-3");
+  test.expect(test.refresh_roster() && test.voters.size() == 3, "three members");
+}
+
+TEST(FailurePaths, a_removed_member_with_the_last_copy_is_a_survivor) {
+  EXPECT_EQ(play({}, removed_survivor), "");
 }
 
 void dry_run_without_spare_vote(Script& test) {

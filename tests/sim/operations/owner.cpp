@@ -161,8 +161,14 @@ class Owner {
     testbed_.lan.trace("== no problem is left");
     if (!testbed_.refresh_roster() || !testbed_.client.write())
       return testbed_.violate("the status has no problem, but the cluster takes no write");
-    // A worker may only now report an outage of the API that has just ended.
-    testbed_.settle(seconds(5));
+    // A worker may only now report an outage of the API that has just ended, or begin a reboot.
+    const auto is_ready = [](const auto& each) { return each.second->is_ready(); };
+    testbed_.lan.run_until(
+        [&] {
+          return std::ranges::all_of(testbed_.voters, is_ready) &&
+                 std::ranges::all_of(testbed_.workers, is_ready);
+        },
+        seconds(10));
     for (const Roster* roster : {&testbed_.voters, &testbed_.workers}) {
       for (const auto& [name, board] : *roster) {
         if (!board->is_ready() || board->name() != name)

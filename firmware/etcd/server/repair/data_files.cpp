@@ -113,8 +113,10 @@ Result<StoredPosition> DataFiles::read_position() {
   if (marks_.has(RepairMark::check_state)) position.is_state_damaged = true;
   if (const auto record =
           storage_.read_file(MemberRecord::path_in(options_.data_dir), MemberRecord::bytes_max)
-              .and_then(parse_record))
+              .and_then(parse_record)) {
     position.members = record->cluster.members;
+    position.is_removed = std::ranges::contains(record->cluster.removed, record->self);
+  }
   // Opening would create a log that is missing or empty.
   const auto owner = storage_.exists(log_path_) ? raft::LogStore::owner(log_path_, vfs)
                                                 : std::optional<raft::Identity>();

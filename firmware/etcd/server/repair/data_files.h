@@ -15,6 +15,7 @@ struct StoredPosition {
   bool is_log_damaged = false;
   bool is_state_damaged = false;
   bool is_state_outvoted = false;  // it passes its checks, but other members had another hash
+  bool is_removed = false;         // by an entry that it has applied
   std::vector<MemberInfo> members = {};
 };
 
@@ -33,7 +34,8 @@ class DataFiles {
   Result<std::uint64_t> check_state();
 
   /// Writes nothing, so another process may ask while the server is stopped or waits for a repair.
-  /// It checks the log, and knows of a damaged state by the marks. Fails with `unavailable` while the member runs.
+  /// It checks the log, and knows of a damaged state by the marks. Fails with `unavailable` while
+  /// the member runs.
   Result<StoredPosition> read_position();
 
   /// Makes room for a state of that size at received_path(), as far as kept files allow.

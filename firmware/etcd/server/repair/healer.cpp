@@ -77,7 +77,8 @@ Task<Result<>> Healer::heal(Error damage) {
     report(Damage::Stage::healing, "force-new-cluster goes on with what is left of it", "wait");
     CO_TRY(files_.marks().set(RepairMark::rejoin, damage_));  // until the setting has acted
     if (const auto salvaged = files_.salvage_log(); !salvaged)
-      co_return give_up(salvaged.error().message, "tripod restore BACKUP");
+      co_return give_up(salvaged.error().message,
+                        "tripod recover OTHER-BOARD; if none has data: tripod restore BACKUP");
     is_salvaged_ = true;
     co_return Result<>{};
   }

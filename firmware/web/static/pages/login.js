@@ -26,7 +26,9 @@ function resetPassword() {
       }),
       newPassword(),
       more("I have no kit", paragraph("A browser that is still logged in can save one, under " +
-        "Access. Otherwise, write the cards again, and restore a backup in the set-up."))],
+        "Access. With an administrator's kubeconfig, the command tripod console enable sets a " +
+        "new password. Otherwise, write the cards again, and restore a backup in the set-up. " +
+        "That loses all changes since the backup."))],
     verb: "Set the password",
     async submit({key, password}) {
       const session = await call("reset", {...await readKit(key), password});

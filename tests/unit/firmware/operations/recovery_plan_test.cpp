@@ -57,8 +57,8 @@ TEST_F(Recovery, offers_an_outvoted_state_before_a_backup_but_never_chooses_it) 
   EXPECT_EQ(advised_commands(), (Texts{"tripod recover a", "", "tripod restore FILE"}));
   EXPECT_EQ(plan("a").value().survivor.name, "a");
   add_running("c", {.term = 3, .index = 250});
-  EXPECT_EQ(survivor(), "c");
-  EXPECT_EQ(losers(*plan()), (Texts{"a", "b"}));
+  EXPECT_EQ(advised_commands(), (Texts{"tripod recover a", "tripod recover c"}));
+  EXPECT_EQ(losers(*plan("c")), (Texts{"a", "b"}));
 }
 
 TEST_F(Recovery, prefers_a_damaged_log_with_newer_data_to_a_stale_member) {
