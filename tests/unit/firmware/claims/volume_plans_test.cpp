@@ -123,7 +123,7 @@ TEST(ClaimLosses, are_the_data_that_only_that_board_or_folder_has) {
   const auto subjects = [](const BoardData& data) {
     std::vector<std::string> all;
     const Plan plan = plan_losses(data);
-    for (const Loss& loss : plan.losses) all.push_back(loss.subject);
+    std::ranges::transform(plan.losses, std::back_inserter(all), &Loss::subject);
     return all;
   };
   EXPECT_THAT(subjects(data_only_on(inventory, "a")),

@@ -6,6 +6,7 @@
 #include "firmware/console/access/client_hello.h"
 #include "firmware/management/console/local_name.h"
 #include "firmware/management/console/shared_facts.h"
+#include "platform/linux/machine.h"
 
 namespace tripod::console {
 namespace {
