@@ -74,8 +74,12 @@ void add_members(Cluster& cluster) {
     // One that is about to join is no member yet, either.
     const bool was_member =
         board.status.joins ? !board.status.last_end.empty() : !board.status.initial_cluster.empty();
-    board.is_removed = report.has_leader && was_member && !board.is_ready() &&
-                       !std::ranges::contains(cluster.members, board.name, &Member::name) &&
+    // If its server has ended while the member of its name runs elsewhere, it was replaced.
+    const auto named = std::ranges::find(cluster.members, board.name, &Member::name);
+    const bool has_name =
+        named != cluster.members.end() && (board.status.last_end.empty() || !named->connected ||
+                                           !board.prefix_of(named->address).empty());
+    board.is_removed = report.has_leader && was_member && !board.is_ready() && !has_name &&
                        !std::ranges::contains(cluster.members, board.address, &Member::address);
   }
 }

@@ -68,13 +68,13 @@ bool has_other_id_than_leader(const ClusterFacts& facts, const BoardFacts& board
          });
 }
 
-/// Whether the leader has a member of this name at an address that the board lacks.
+/// Whether the leader misses a member of this name, at an address that the board lacks.
 bool may_be_replaced(const ClusterFacts& facts, const BoardFacts& board) {
   const auto leader = std::ranges::find_if(facts.boards, &BoardFacts::leads);
   if (leader == facts.boards.end()) return false;
   const std::vector<protocol::PeerReport>& members = leader->status.etcd->members;
   const auto member = std::ranges::find(members, board.name, &protocol::PeerReport::name);
-  if (member == members.end()) return false;
+  if (member == members.end() || member->connected) return false;
   const auto is_in_url = [&](std::string_view prefix) {
     const std::string_view ip = prefix.substr(0, prefix.find('/'));
     return member->peer_url.contains(ip.contains(':') ? std::format("[{}]", ip)
@@ -103,6 +103,15 @@ std::optional<Problem> server_problem(const ClusterFacts& facts, const BoardFact
                        {remedy::show_log(name)}},
                       status.problem);
   if (status.damage.has_open_incident() && !board.is_ready()) return std::nullopt;  // DamageOpen
+  if (board.is_removed && std::ranges::count(facts.boards, name, &BoardFacts::name) > 1) {
+    // The name means its successor.
+    return Problem{
+        CheckId::board_removed,
+        {name},
+        std::format("the board at {} was replaced by another of its name", board.address),
+        {remedy::advice("switch it off"),
+         remedy::reset_board(board.address).after("or to erase it")}};
+  }
   if (board.is_removed) {
     return with_cause(
         {CheckId::board_removed,

@@ -198,6 +198,8 @@ std::string writes_only_on(const Candidate& other, const Candidate& survivor) {
   // The survivor's log has a new term since then, so the positions tell nothing.
   if (survivor.board->status.recovering && other.position.term < survivor.position.term)
     return std::format("any writes that only {} had when this recovery began", name);
+  if (&other == &survivor && other.position.is_removed)
+    return std::format("all writes since {} was removed", name);
   if (other.copy == Copy::damaged_log)
     return std::format("any writes in the damaged end of the log of {}", name);
   return "";

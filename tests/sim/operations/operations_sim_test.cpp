@@ -15,7 +15,7 @@ namespace {
 
 /// README.md says what each has found.
 constexpr std::initializer_list<std::uint64_t> seeds_of_found_faults = {
-    36, 43, 60, 63, 85, 88, 457, 577, 906, 1097, 1226, 1269, 1773, 2044, 2313};
+    36, 43, 60, 63, 85, 88, 457, 577, 906, 1097, 1226, 1269, 1498, 1773, 2044, 2313};
 
 /// Sets a cluster up in a child process, and gives `use` a function that runs a seed on a copy.
 /// That returns the violation, or else "ok" and the hash of the trace.
