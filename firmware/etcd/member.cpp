@@ -22,7 +22,6 @@ Task<void> Member::stop() {
   co_await member.consensus.give_leadership_away();
   member.ground.stopping = true;
   member.parts->leases.stop();
-  member.parts->upkeep.stop();
   member.consensus.stop();
   member.parts->authentication.stop();
   member.ground.scope.cancel();

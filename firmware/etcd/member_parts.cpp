@@ -19,20 +19,30 @@ Task<Result<std::shared_ptr<sqlite::ScratchWal>>> commit_state(Ground* ground,
   co_return ground->store->db().scratch();
 }
 
+/// A follower that lags needs a leader that can send its state.
+void on_damaged_snapshot(Ground& ground, Consensus& consensus) {
+  ground.on_damaged_read();
+  if (!ground.stopping) ground.scope.spawn(consensus.give_leadership_away());
+}
+
 }  // namespace
 
 MemberParts::MemberParts(Ground& ground, Consensus& consensus, Housekeeper& housekeeper,
-                         peer::Transport& transport, HistoryGuard& history)
+                         peer::Transport& transport, HistoryGuard& history, PeerTls tls)
     : authentication(ground, consensus),
       leases(ground, consensus),
       membership(ground, consensus, transport),
       alarms(ground, consensus, housekeeper),
-      upkeep(ground, consensus, housekeeper),
+      pages(ground, housekeeper),
+      upkeep(ground, consensus, housekeeper, pages),
       space_recovery(ground, consensus, housekeeper, upkeep, alarms),
       comparison(ground, consensus, transport, upkeep, alarms),
-      scrubber(ground, consensus, history, transport, housekeeper, comparison),
-      snapshots(ground.world, ground.store->db(), ground.state_path(),
-                [&ground, &housekeeper] { return commit_state(&ground, &housekeeper); }),
+      scrubber({ground, consensus, history, transport, housekeeper, pages, comparison},
+               std::move(tls)),
+      snapshots(
+          ground.world, ground.state_path(),
+          [&ground, &housekeeper] { return commit_state(&ground, &housekeeper); },
+          [&ground, &consensus] { on_damaged_snapshot(ground, consensus); }),
       exchange(ground, consensus, housekeeper, snapshots,
                [this, &history] {
                  membership.follow();
@@ -148,7 +158,8 @@ std::string Member::Implementation::name_of(MemberId member) {
 std::unique_ptr<peer::RepairHandler> Member::Implementation::accept_repair(
     std::optional<pki::CertificateFacts> certificate) {
   return std::make_unique<repair::Donor>(
-      repair::Donor::Dependencies{ground, consensus, history, *transport, parts->snapshots},
+      repair::Donor::Dependencies{ground, consensus, history, *transport, parts->snapshots,
+                                  parts->comparison},
       std::move(certificate));
 }
 

@@ -22,12 +22,13 @@ namespace tripod::etcd {
 /// In the order they are made: each may use those before it.
 struct MemberParts {
   MemberParts(Ground& ground, Consensus& consensus, Housekeeper& housekeeper,
-              peer::Transport& transport, HistoryGuard& history);
+              peer::Transport& transport, HistoryGuard& history, PeerTls tls);
 
   Authentication authentication;
   Leases leases;
   Membership membership;
   Alarms alarms;
+  StatePages pages;
   Upkeep upkeep;
   SpaceRecovery space_recovery;
   Comparison comparison;

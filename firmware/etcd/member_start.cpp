@@ -226,14 +226,16 @@ Result<> Member::Implementation::open(PeerTls tls) {
           .cluster = ground.origin.cluster,
           .self = ground.self(),
           .peers = {},
-          .tls = std::move(tls),
+          .tls = tls,
           .history = &history,
           .silence_timeout = std::max<Duration>(peer::Transport::silence_max,
                                                 5 * ground.options.election_timeout)},
       *this, ground.metrics);
   consensus.connect(*transport);
   history.connect(*transport);
-  parts = std::make_unique<MemberParts>(ground, consensus, *housekeeper, *transport, history);
+  TRY(repair::DataFiles(ground.world.storage, ground.options).remove_spare());
+  parts = std::make_unique<MemberParts>(ground, consensus, *housekeeper, *transport, history,
+                                        std::move(tls));
   return {};
 }
 

@@ -172,8 +172,8 @@ def test_a_member_with_other_data_does_not_serve(t):
 
 
 def test_a_flipped_bit_is_noticed(t):
-    """In the file of a member that runs: it finds it by itself (comparisons and snapshots read all rows) and stops. Its next
-    start repairs it."""
+    """In the file of a member that runs: it finds it by itself (comparisons and snapshots read all rows), fetches a copy and stops. Its
+    next start repairs it."""
     t.etcdctl("put", "planted/bit", "value-with-a-bit-to-flip")
     for after in range(4):  # its page of the file is full: a later row would have it written again, without the flip
         t.etcdctl("put", f"filler/after-{after}", stdin="x" * 1500)
@@ -196,7 +196,7 @@ def test_a_flipped_bit_is_noticed(t):
         t.etcdctl("put", f"filler/{filler}", stdin="x" * MIB)
     flip()
     t.eventually("it leaves", lambda: board.pid() is None, 30)
-    assert re.search("fatal: .*is damaged.*state.db", board.log_tail(5)), board.log_tail(5)
+    assert re.search("restarting to repair: .*state.db is damaged", board.log_tail(20)), board.log_tail(20)
     board.start()
     t.cluster.wait_ready(30)
     assert t.etcdctl("get", "planted/bit", "--print-value-only", boards=[number]).out == "value-with-a-bit-to-flip\n"

@@ -65,3 +65,16 @@ def test_a_bad_log_key_and_settings_after_a_power_cut(t):
             flip(board.disk_file, at + 1)
         board.start()
         wait_for_text(t, board, "promoted member")
+
+
+def test_a_damaged_file_system_is_repaired_and_its_lost_files_are_healed(t):
+    board = t.cluster.board(3)
+    with under_writes(t, "inode"):
+        assert board.stop()
+        for path in ("/etcd/state.db", f"/pki/{board.name}/etcd-peer.key"):
+            run(["/sbin/debugfs", "-w", "-R", f"clri {path}", f"{board.disk_file}?offset={board.data_partition()[0]}"])
+        board.start()
+        wait_for_text(t, board, "e2fsck checks it")
+    assert board.stop()
+    run(["/sbin/e2fsck", "-fn", f"{board.disk_file}?offset={board.data_partition()[0]}"])
+    board.start()

@@ -13,6 +13,7 @@
 #include "firmware/appliance/slots/reset_tests.h"
 #include "firmware/appliance/slots/slot_settings.h"
 #include "firmware/management/healing/file_healer.h"
+#include "firmware/node/damage/damage_record.h"
 #include "platform/base/check.h"
 #include "platform/base/text.h"
 #include "platform/boards/drivers/drivers.h"
@@ -97,9 +98,15 @@ bool heal_files(const Booted& booted, os::World world, const Logger& log) {
   const WallTime known =
       clock_start(world.storage,
                   {.board_file = "/board.ini", .saved_file = saved_time_file, .certificates = {}});
+  const WallTime now = std::max(known, boards::read_clock());
+  if (!booted.repaired_disk.empty()) {  // the check below closes the incident
+    std::ignore = node::record_damage_of(
+        node::DamageSource::supervisor, world.storage, data_folder,
+        {"the data partition", "e2fsck has repaired the file system on " + booted.repaired_disk},
+        now);
+  }
   const management::CheckOutcome outcome =
-      management::FileHealer(world, layout_of(booted))
-          .check(management::CheckReason::boot, std::max(known, boards::read_clock()));
+      management::FileHealer(world, layout_of(booted)).check(management::CheckReason::boot, now);
   outcome.log_to(log);
   return std::ranges::contains(outcome.healed, booted.configuration_file());
 }

@@ -39,6 +39,7 @@ struct Booted {
   std::optional<management::JournalEntry> trial;  // of settings
   bool tries_other_slot = false;                  // at once, with new settings or as a test
   std::string unapplied_boot_settings;            // why the running slot lacks them
+  std::string repaired_disk;                      // by e2fsck, at this start
   std::string eeprom_date;
   int udev_pid = 0;
   std::optional<boards::Watchdog> watchdog;  // armed already, in a slot on trial

@@ -6,9 +6,9 @@
 #include "firmware/appliance/boot/managed_card.h"
 #include "firmware/appliance/disks/boot_disk.h"
 #include "firmware/appliance/disks/data_disk_plan.h"
+#include "firmware/appliance/disks/data_repair.h"
 #include "firmware/appliance/disks/handover.h"
 #include "firmware/management/console/console_state.h"
-#include "firmware/protocol/faults.h"
 #include "platform/boards/disk/formatting.h"
 #include "platform/boards/system/command.h"
 #include "platform/boards/system/machine_state.h"
@@ -33,15 +33,6 @@ constexpr const char* uuid_file = "/var/lib/tripod/data-disk-uuid";  // on the c
 constexpr const char* handover_file = "/var/lib/tripod/board/new-member";
 constexpr const char* candidate_folder = "/data-disk";
 constexpr const char* owner_file = "/data-disk/data-disk-owner";
-
-/// Despite lazytime, Linux 6.12 journals each new mtime of etcd's log, because the inode's version
-/// changes with it. A longer commit interval merges those writes. A sync still commits at once.
-Result<> mount_ext4(const boards::BlockDevice& device, const char* point) {
-  return boards::mount({.device = device.node(),
-                        .point = point,
-                        .type = "ext4",
-                        .options = "errors=remount-ro,commit=30"});
-}
 
 Result<> check_labels_unique() {
   TRY(boards::find_labelled(boards::FileSystemKind::vfat, boot_label, {}));
@@ -129,18 +120,15 @@ class DataMounter {
     return boards::unmount(data_folder);
   }
 
-  /// The mount replays the journal.
   Result<> mount_as_data(const boards::BlockDevice& device) {
-    if (auto found = boards::probe(device); found && found->has_errors) {
-      log_.error("the data partition has known damage; replace it soon",
-                 LogField("disk", device.disk));
-      log_.set_fault(protocol::faults::file_system, "the kernel has recorded them", device.disk);
-    }
-    if (auto mounted = mount_ext4(device, data_folder); !mounted) {
-      return fail(mounted.error().code,
-                  mounted.error().message +
+    const Result<bool> repaired =
+        mount_and_repair(device, !booted_.config || booted_.config->self_heal, storage_, log_);
+    if (!repaired) {
+      return fail(repaired.error().code,
+                  repaired.error().message +
                       "; the server does not run. Another disk or a factory reset helps");
     }
+    if (*repaired) booted_.repaired_disk = device.disk;
     if (auto filled = boards::grow_ext4(data_folder, device); !filled)
       log_.warn("file system keeps its size", LogField("error", filled.error().to_string()));
     return {};

@@ -42,6 +42,8 @@ struct Ground {
   std::unique_ptr<Store> store;  // there before any part is
   Scope scope;                   // of what runs beside the calls; cancelled when the member stops
   bool stopping = false;
+  /// Called when a read that the member can do without has met damage in state.db.
+  std::function<void()> on_damaged_read = [] {};
 };
 
 }  // namespace tripod::etcd

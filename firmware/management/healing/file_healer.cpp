@@ -35,6 +35,7 @@ constexpr std::pair<std::string_view, FileKind> own_files[] = {
 
 constexpr int key_folder_depth = 4;
 constexpr std::string_view is_unreadable = "the disk cannot read it";
+constexpr std::string_view is_missing = "it is missing, and the settings name it";
 constexpr std::string_view replace_remedy =
     "put the file back from a backup, or: tripod board replace BOARD";
 constexpr std::string_view write_remedy =
@@ -75,7 +76,8 @@ CheckOutcome FileHealer::check(CheckReason reason, WallTime now) {
   Stamps files = list_files();
   // A folder that cannot be listed is not an empty one.
   for (const auto& [path, copy] : pass.stored.intact) {
-    if (path.starts_with(layout_.data_dir + "/pki/")) files.try_emplace(path);
+    if (path.starts_with(layout_.data_dir + "/pki/") || std::ranges::contains(named_files_, path))
+      files.try_emplace(path);
   }
   files.erase(layout_.settings_file);
   files.erase(layout_.state(second_copies_name));
@@ -90,7 +92,10 @@ CheckOutcome FileHealer::check(CheckReason reason, WallTime now) {
   }
   save_copies(pass);
   close_incidents(pass);
-  if (reason != CheckReason::boot) prune_damaged_files(pass);
+  if (reason != CheckReason::boot) {
+    prune_damaged_files(pass);
+    has_copied_ = true;
+  }
   suspects_ = std::move(pass.suspects);
   pass.outcome.scrub_interval = scrub_interval_;
   if (pass.must_repeat || pass.outcome.needs_recheck || reason == CheckReason::boot)
@@ -195,9 +200,8 @@ void FileHealer::check_settings(Pass& pass) {
 
 void FileHealer::check_file(Pass& pass, const std::string& path) {
   auto found = read(path, profile_file_bytes_max);
-  // A removed file stays removed, and its copy goes with it.
-  if (!found && (found.error() == ErrorCode::not_found || found.error() == ErrorCode::too_large))
-    return;
+  if (!found && found.error() == ErrorCode::not_found) return check_missing(pass, path);
+  if (!found && found.error() == ErrorCode::too_large) return;
   const auto stored = pass.stored.intact.find(path);
   const FileCopy* copy = stored == pass.stored.intact.end() ? nullptr : &stored->second;
   if (copy != nullptr) pass.next[path] = *copy;
@@ -220,11 +224,50 @@ void FileHealer::check_file(Pass& pass, const std::string& path) {
                              [&](const Bytes& content) { return is_usable(pass, path, content); }},
                             world_.entropy);
   }
-  if (!symptom) {
+  if (!symptom && is_key_on_other_medium(path, found->content)) {
+    pass.next.erase(path);
+  } else if (!symptom) {
     pass.next[path] = std::move(*found);
   } else if (found->stamp == copy->stamp || has_settled(pass, path, found->stamp)) {
     heal(pass, path, *found, *symptom);
   }
+}
+
+/// A check of the file system removes the name of a file whose inode is lost. So a file may be
+/// missing without anybody's intent.
+void FileHealer::check_missing(Pass& pass, const std::string& path) {
+  const auto stored = pass.stored.intact.find(path);
+  if (stored == pass.stored.intact.end()) return;
+  if (!std::ranges::contains(named_files_, path)) {
+    if (!has_copied_ && pass.reason != CheckReason::boot &&
+        path.starts_with(layout_.data_dir + "/pki/"))
+      keep_file(pass, path, stored->second.content);
+    return;
+  }
+  pass.next[path] = stored->second;
+  if (!has_settled(pass, path, "")) return;
+  // Any other folder may be the mount point of a medium that is not there.
+  const bool is_own_folder = path.starts_with(layout_.data_dir + "/") ||
+                             path.starts_with(folder_of(layout_.settings_file) + "/");
+  // While the server runs, the owner may be about to remove the setting, too.
+  const bool is_start =
+      pass.reason == CheckReason::boot || pass.reason == CheckReason::server_start;
+  if (is_own_folder && is_start) return heal(pass, path, {}, is_missing);
+  report(pass, path, is_missing,
+         is_own_folder ? "remove the setting that names it, or: tripod reboot BOARD"
+                       : "put the file back, or remove the setting that names it");
+}
+
+/// The owner keeps it there so that the data alone do not reveal it.
+bool FileHealer::is_key_on_other_medium(const std::string& path, BytesView content) const {
+  if (path != encryption_file_ && !content.contains("PRIVATE KEY-----")) return false;
+  // The card copies these into pki/ anyway.
+  if (!layout_.drop_in_folder.empty() && path.starts_with(layout_.drop_in_folder + "/"))
+    return false;
+  const auto key = access_.describe(path);
+  const auto copies = access_.describe(layout_.state(second_copies_name));
+  if (key && copies) return key->device != copies->device;
+  return !key || !key->target.starts_with(layout_.data_dir + "/");
 }
 
 /// `cp` and many editors empty a file before they write it.
@@ -249,9 +292,11 @@ void FileHealer::heal(Pass& pass, const std::string& path, const FileCopy& found
   report(pass, path, symptom, write_remedy);
   FileCopy& copy = pass.next.at(path);
   const Layout::Write write = [&]() -> Result<> {
-    const boards::FileFacts facts = TRY(access_.describe(path));
-    if (facts.stamp != found.stamp) return fail(ErrorCode::conflict, "it is being written");
-    return world_.storage.replace_file(facts.target, copy.content, facts.mode);
+    const auto facts = access_.describe(path);
+    if (!facts && facts.error() == ErrorCode::not_found && found.stamp.empty())
+      return write_private(world_.storage, path, copy.content);
+    if (TRY(facts).stamp != found.stamp) return fail(ErrorCode::conflict, "it is being written");
+    return world_.storage.replace_file(facts->target, copy.content, facts->mode);
   };
   const Result<> written =
       path.starts_with(layout_.data_dir + "/") ? write() : layout_.unlock(write);
@@ -267,12 +312,15 @@ void FileHealer::heal(Pass& pass, const std::string& path, const FileCopy& found
   copy.stamp = after->stamp;
   pass.unresolved.erase(path);
   pass.outcome.healed.push_back(path);
-  if (found.content.empty()) return;
+  if (!found.content.empty()) keep_file(pass, path, found.content);
+}
+
+void FileHealer::keep_file(const Pass& pass, const std::string& path, BytesView content) const {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(pass.now.time_since_epoch());
   std::ignore = write_private(world_.storage,
                               std::format("{}/{:011}-{}", layout_.state(damaged_files_name),
                                           seconds.count(), path.substr(path.rfind('/') + 1)),
-                              found.content);
+                              content);
 }
 
 void FileHealer::report(Pass& pass, const std::string& path, std::string_view symptom,

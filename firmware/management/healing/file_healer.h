@@ -66,6 +66,9 @@ class FileHealer {
   Result<> load_copies(Pass& pass) const;
   void check_settings(Pass& pass);
   void check_file(Pass& pass, const std::string& path);
+  void check_missing(Pass& pass, const std::string& path);
+  bool is_key_on_other_medium(const std::string& path, BytesView content) const;
+  void keep_file(const Pass& pass, const std::string& path, BytesView content) const;
   bool has_settled(Pass& pass, const std::string& path, const std::string& stamp) const;
   void heal(Pass& pass, const std::string& path, const FileCopy& found, std::string_view symptom);
   void report(Pass& pass, const std::string& path, std::string_view symptom,
@@ -79,6 +82,7 @@ class FileHealer {
   FileAccess access_;
   Stamps checked_;  // at the last check that left nothing to do
   std::map<std::string, Suspect> suspects_;
+  bool has_copied_ = false;  // since the supervisor has started
   // These come from the last valid settings.
   std::vector<std::string> named_files_;
   std::string encryption_file_;

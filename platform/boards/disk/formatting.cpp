@@ -42,4 +42,14 @@ Result<> make_ext4(const std::string& node, std::string_view label, const std::s
   return fail(ErrorCode::io, std::format("formatting {}: {}", node, outcome.output));
 }
 
+Result<> repair_ext4(const std::string& node, RepairDepth depth) {
+  constexpr int exit_corrected_max = 3;  // e2fsck(8): 1 is "errors corrected", 2 asks for a reboot
+  constexpr std::size_t report_bytes_max = 500;
+  const CommandOutcome outcome = run_to_completion(
+      {"/sbin/e2fsck", depth == RepairDepth::safe ? "-fp" : "-fy", node}, std::chrono::hours(24));
+  if (outcome.exit_code >= 0 && outcome.exit_code <= exit_corrected_max) return {};
+  return fail(outcome.exit_code < 0 ? ErrorCode::io : ErrorCode::corrupt,
+              std::format("e2fsck {}: {}", node, outcome.output.substr(0, report_bytes_max)));
+}
+
 }  // namespace tripod::boards

@@ -89,7 +89,8 @@ Result<FileFacts> describe_file(const std::string& path) {
                                               file.st_mtim.tv_nsec, file.st_ino),
                    .bytes = static_cast<std::uint64_t>(file.st_size),
                    .mode = file.st_mode & 0777U,
-                   .target = is_link ? real_path(path) : path};
+                   .target = is_link ? real_path(path) : path,
+                   .device = file.st_dev};
 }
 
 Result<Descriptor> lock_path(const std::string& path) {

@@ -27,7 +27,8 @@ struct FileFacts {
   std::string stamp;
   std::uint64_t bytes = 0;
   unsigned mode = 0;
-  std::string target;  // the path itself, or where it leads if it is a symbolic link
+  std::string target;        // the path itself, or where it leads if it is a symbolic link
+  std::uint64_t device = 0;  // of the target's file system
 };
 /// Fails with `not_found` unless a regular file is there, and with `corrupt` for a damaged inode.
 Result<FileFacts> describe_file(const std::string& path);

@@ -25,6 +25,9 @@ tripod_test(etcd_mistakes_test LABEL sim
 tripod_test(etcd_regression_test LABEL sim
   SOURCES regression_test.cpp repair_test.cpp
   DEPS etcd_sim_cluster)
+tripod_test(etcd_damage_test LABEL sim
+  SOURCES damage_trial.cpp damage_trial_test.cpp
+  DEPS etcd_sim_cluster)
 tripod_test(etcd_power_test LABEL sim
   SOURCES power_test.cpp
   DEPS etcd_sim_cluster)

@@ -186,7 +186,7 @@ void SimCluster::start(std::size_t node) {
 }
 
 void SimCluster::bury(Node& node) {
-  node.network->close_all();
+  if (node.network) node.network->close_all();
   if (node.boot) test::leak(std::shared_ptr<void>(std::move(node.boot)));
   test::leak(std::shared_ptr<void>(std::move(node.leadership)));
   test::leak(std::move(node.network));

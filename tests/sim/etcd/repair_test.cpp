@@ -84,6 +84,15 @@ class RepairTest : public testing::Test {
         sqlite::Database::open("/data/state.db", {.vfs = cluster->board(node).disk().vfs_name()});
     ASSERT_TRUE(state && state->execute(sql));
   }
+  void plant_wrong_value(std::size_t node) {
+    execute(node, "UPDATE kv SET value = x'00', sum = NULL WHERE id = (SELECT min(id) FROM kv)");
+  }
+  /// In a page that later writes do not touch.
+  void write_large_value() {
+    const PutRequest put{.key = "large", .value = Bytes(5000, 'x') + "middle" + Bytes(5000, 'x')};
+    ASSERT_TRUE(cluster->wait(cluster->member(cluster->leader()).put(put, Credentials::board())));
+    cluster->run_for(std::chrono::seconds(1));
+  }
   Damage last_report() {
     return cluster->damage_reports().empty() ? Damage{.stage = Damage::Stage::healed}
                                              : cluster->damage_reports().back();
@@ -294,12 +303,132 @@ TEST_F(RepairTest, a_lone_member_repairs_from_memory_what_its_scrub_finds) {
 TEST_F(RepairTest, a_state_that_only_the_others_can_tell_from_theirs_is_replaced) {
   found(3);
   cluster->stop(2);
-  execute(2, "UPDATE kv SET value = x'00', sum = NULL WHERE id = (SELECT min(id) FROM kv)");
+  plant_wrong_value(2);
   ASSERT_EQ(boot_and_count(2), 19);
   ASSERT_TRUE(asks_for_restart(2));
   restart(2);
   EXPECT_FALSE(asks_for_restart(0));
   EXPECT_FALSE(asks_for_restart(1));
+}
+
+TEST_F(RepairTest, a_copy_of_a_wrong_state_does_not_outvote_the_right_one) {
+  found(3);
+  for (const std::size_t node : {0UZ, 1UZ, 2UZ}) cluster->stop(node);
+  plant_wrong_value(0);
+  flip(2, "state.db", value_of(1));  // the only row that would tell
+  cluster->boot_and_heal(0);
+  ASSERT_EQ(boot_and_count(2), 19);
+  ASSERT_EQ(boot_and_count(1), 20);
+  EXPECT_FALSE(asks_for_restart(1));
+  EXPECT_EQ(last_report().part, Damage::Part::hash);
+  EXPECT_EQ(last_report().stage, Damage::Stage::stuck);
+}
+
+TEST_F(RepairTest, a_copy_votes_again_once_all_members_have_agreed_with_it) {
+  found(3);
+  cluster->stop(2);
+  flip(2, "state.db", value_of(3));
+  ASSERT_EQ(boot_and_count(2), 20);
+  cluster->run_for(std::chrono::seconds(70));
+  cluster->stop(1);
+  plant_wrong_value(1);
+  ASSERT_EQ(boot_and_count(1), 19);
+  ASSERT_TRUE(asks_for_restart(1));
+  restart(1);
+}
+
+TEST_F(RepairTest, no_state_is_fetched_from_members_that_differ_until_the_wrong_one_is_off) {
+  found(3);
+  for (const std::size_t node : {0UZ, 1UZ, 2UZ}) cluster->stop(node);
+  plant_wrong_value(0);
+  flip(2, "state.db", value_of(3));
+  for (const std::size_t node : {0UZ, 1UZ}) cluster->boot_and_heal(node);
+  EXPECT_EQ(boot_and_count(2), -1);
+  cluster->stop(0);
+  EXPECT_EQ(keys_on(2), 20);
+}
+
+TEST_F(RepairTest, a_lone_donor_must_agree_with_the_rows_that_are_left) {
+  found(3);
+  for (const std::size_t node : {0UZ, 1UZ, 2UZ}) cluster->stop(node);
+  plant_wrong_value(0);
+  flip(2, "state.db", value_of(3));
+  cluster->boot_and_heal(0);
+  EXPECT_EQ(boot_and_count(2), -1);
+  cluster->stop(0);
+  cluster->boot_and_heal(1);
+  EXPECT_EQ(keys_on(2), 20);
+}
+
+TEST_F(RepairTest, members_that_are_all_damaged_serve_on_and_say_so) {
+  for (const bool is_on : {true, false}) {
+    heals = is_on;
+    written = 0;
+    found(2);
+    write_large_value();
+    for (const std::size_t node : {0UZ, 1UZ}) restart(node);
+    for (const std::size_t node : {0UZ, 1UZ}) flip(node, "state.db", "middle");
+    for (const std::size_t node : {0UZ, 1UZ}) EXPECT_FALSE(asks_for_restart(node));
+    EXPECT_FALSE(cluster->wait(cluster->member(0).hash_kv({})));
+    write(1);
+    EXPECT_EQ(keys_on(1), 21);
+    EXPECT_EQ(last_report().stage, Damage::Stage::stuck);
+    for (const std::size_t node : {0UZ, 1UZ}) cluster->crash(node);
+  }
+}
+
+TEST_F(RepairTest, a_serving_member_stops_only_when_it_has_the_copy) {
+  found(3);
+  write_large_value();
+  restart(2);
+  flip(2, "state.db", "middle");
+  ASSERT_TRUE(asks_for_restart(2));
+  for (const std::size_t node : {0UZ, 1UZ}) cluster->crash(node);
+  cluster->stop(2);
+  cluster->boot_and_heal(2);
+  EXPECT_TRUE(cluster->run_until([&] { return cluster->running(2); }, timeout));
+  EXPECT_EQ(boot_and_count(0), 20);
+  EXPECT_EQ(keys_on(2), 20);
+  EXPECT_FALSE(file(2, "state.db.spare"));
+}
+
+TEST_F(RepairTest, a_log_that_can_be_read_again_keeps_its_vote) {
+  found(2);
+  const MemberId before = cluster->member(1).id();
+  for (const bool is_restarted : {true, false}) {
+    write(5);
+    cluster->crash(1);
+    const auto wal = file(1, "raft.db-wal");
+    wal->make_unreadable(wal->content().find(value_of(written - 3)), 1, false);
+    ASSERT_EQ(boot_and_count(1), -1);
+    wal->make_unreadable(0, 0, false);
+    if (is_restarted) cluster->crash(1);
+    if (is_restarted) cluster->boot_and_heal(1);
+    cluster->run_for(timeout);
+    ASSERT_EQ(keys_on(1), written);
+    EXPECT_EQ(cluster->member(1).id(), before);
+  }
+}
+
+TEST_F(RepairTest, the_newest_state_is_not_given_up_for_a_majority_of_older_images) {
+  found(3);
+  std::vector<sim::Disk::Image> images;
+  for (const std::size_t node : {0UZ, 1UZ}) {
+    images.push_back(
+        cluster->board(node).disk().image_after_cut(cluster->random(), sim::Loss::everything));
+  }
+  write(20);
+  restart(2);
+  write(5);
+  for (const std::size_t node : {0UZ, 1UZ, 2UZ}) cluster->crash(node);
+  flip(2, "raft.db-wal", value_of(42));
+  for (const std::size_t node : {0UZ, 1UZ}) cluster->board(node).disk().restore(images[node]);
+  cluster->boot_and_heal(0);
+  ASSERT_EQ(boot_and_count(1), 20);
+  EXPECT_EQ(boot_and_count(2), -1);
+  write(30);
+  EXPECT_EQ(keys_on(2), -1);
+  EXPECT_TRUE(file(2, "state.db")->content().contains(value_of(35)));
 }
 
 TEST_F(RepairTest, what_an_earlier_release_writes_is_no_damage_but_a_lost_row_is) {

@@ -276,7 +276,8 @@ Result<> StateDb::try_scan(RowId first, RowId end, std::int64_t rows_max, const 
   scan_.bind(2, end);
   scan_.bind(3, rows_max);
   Result<> good;
-  while (good && TRY(scan_.step())) {
+  // After an error of its own, SQLite has rolled the open transaction back, or refuses to commit.
+  while (good && (writing_ ? must(scan_.step(), *this) : TRY(scan_.step()))) {
     auto row = row_of(scan_, RowPart::whole);
     if (row && !visit(scan_.column_int64(0), *row)) break;
     if (!row) good = std::unexpected(std::move(row.error()));

@@ -161,10 +161,14 @@ Result<bool> LogIntegrity::scrub(const os::OpenUncached& open, int wal_frames) {
     return false;
   }
   if (!TRY(scrub_file())) return false;
+  reset_scrub();
+  return true;
+}
+
+void LogIntegrity::reset_scrub() {
   scrubbed_wal_.reset();
   is_wal_scrubbed_ = false;
   scrubbed_bytes_ = 0;
-  return true;
 }
 
 }  // namespace tripod::etcd::raft

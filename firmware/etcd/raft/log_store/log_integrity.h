@@ -37,6 +37,8 @@ class LogIntegrity {
 
   /// Checks the next piece of both files on the disk. True at their end; the next call begins anew.
   Result<bool> scrub(const os::OpenUncached& open, int wal_frames);
+  /// The next call of scrub() begins anew.
+  void reset_scrub();
 
  private:
   Result<sqlite::WalReader> read_wal();

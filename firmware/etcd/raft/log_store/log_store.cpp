@@ -546,6 +546,8 @@ Result<bool> LogStore::scrub(const os::OpenUncached& open) {
   Result<bool> done = implementation_->scrub(open);
   if (done || done.error() != ErrorCode::corrupt) return done;
   implementation_->is_damaged = true;
+  implementation_->integrity->reset_scrub();
+  implementation_->unscrubbed.reset();
   // After a power cut, damage at the log's end would pass for a torn write.
   std::ignore = implementation_->integrity->raise_watermark(false);
   return done;

@@ -72,15 +72,9 @@ Result<> HistoryGuard::open(raft::LogStore& log, std::optional<std::uint64_t> fo
   applied_ = load_epochs(store);
   applied_term_ = store.applied_term();
   own_.base = initial_state_id(store);
-  for (const raft::TermRun& run : log.recovered().term_runs) {
-    if (run.first.value <= store.applied_index()) continue;
-    auto entries = log.read(run.first, run.first, 1);
-    if (!entries) return wrap("etcd log", entries.error());
-    for (const raft::Entry& entry : *entries) {
-      const auto epoch = decode_epoch_entry(entry.term.value, raft::unpacked(entry).view());
-      if (epoch) logged_[epoch->term] = *epoch;
-    }
-  }
+  auto logged = read_epochs(log, store.applied_index());
+  if (!logged) return wrap("etcd log", logged.error());
+  logged_ = std::move(*logged);
   const std::string marker = marker_path(ground_.options);
   saw_history_ = ground_.world.storage.exists(marker);
   if (saw_history_ && log.recovered().last.value > 0) {

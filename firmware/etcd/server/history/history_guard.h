@@ -39,6 +39,8 @@ class HistoryGuard final : public peer::HistoryCheck {
 
   /// 0 until the first epoch is committed.
   std::uint64_t id() const { return own_.id(); }
+  /// Its `committed` and `last` may be behind.
+  const HistoryReport& report() const { return own_; }
   /// What an operator has to resolve, with the way out; empty: nothing.
   std::string problem() const;
   /// Why this member can never take part again; empty: it can.

@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "firmware/etcd/api/wire.h"
+#include "firmware/etcd/raft/packing.h"
 
 namespace tripod::etcd {
 namespace {
@@ -98,6 +99,29 @@ std::uint64_t HistoryReport::id() const {
     if (each.starts_history() && each.index <= committed.index.value) return each.nonce;
   }
   return 0;
+}
+
+Result<Epochs> read_epochs(raft::LogStore& log, std::uint64_t after) {
+  Epochs epochs;
+  for (const raft::TermRun& run : log.recovered().term_runs) {
+    if (run.first.value <= after) continue;
+    for (const raft::Entry& entry : TRY(log.read(run.first, run.first, 1))) {
+      const auto one = decode_epoch_entry(entry.term.value, raft::unpacked(entry).view());
+      if (one) epochs[one->term] = *one;
+    }
+  }
+  return epochs;
+}
+
+HistoryReport report_of_committed(raft::LogPosition committed, Epochs epochs) {
+  std::erase_if(epochs,
+                [&](const auto& each) { return each.second.index > committed.index.value; });
+  // It is unknown in which term that was committed, so no leader is bound to have it.
+  return {.term = UINT64_MAX,
+          .committed = committed,
+          .last = committed,
+          .base = std::nullopt,
+          .epochs = std::move(epochs)};
 }
 
 Bytes encode(const HistoryReport& report) {

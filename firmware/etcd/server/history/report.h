@@ -1,11 +1,12 @@
 #pragma once
 // What a member tells its peers about its history, and whether two such reports can be of one
-// cluster. Pure. Every rule follows from Raft's log matching and leader completeness, so members
+// cluster. Every rule follows from Raft's log matching and leader completeness, so members
 // that never lost data never conflict, however old their reports are.
 
 #include <optional>
 #include <string>
 
+#include "firmware/etcd/raft/log_store/log_store.h"
 #include "firmware/etcd/raft/types.h"
 #include "firmware/etcd/server/history/epoch.h"
 
@@ -30,6 +31,11 @@ struct HistoryReport {
   /// The id of its history; 0 while no epoch is committed.
   std::uint64_t id() const;
 };
+
+/// The epochs that the log has behind that index. Blocks.
+Result<Epochs> read_epochs(raft::LogStore& log, std::uint64_t after);
+/// The report of a member that does not take part in Raft, and knows only what was committed.
+HistoryReport report_of_committed(raft::LogPosition committed, Epochs epochs);
 
 Bytes encode(const HistoryReport& report);
 Result<HistoryReport> decode_report(BytesView bytes);

@@ -8,8 +8,8 @@
 namespace tripod::etcd {
 
 std::string RepairMarks::path_of(RepairMark mark) const {
-  constexpr std::array names = {"check-state", "replace-state", "install-log", "rejoin",
-                                "regain-vote"};
+  constexpr std::array names = {"check-state", "replace-state", "install-log",
+                                "rejoin",      "regain-vote",   "confirm-copy"};
   return data_dir_ + "/repair." + names.at(std::to_underlying(mark));
 }
 

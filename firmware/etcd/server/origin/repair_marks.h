@@ -15,6 +15,7 @@ enum class RepairMark : std::uint8_t {
   install_log,    // raft.db.new is complete
   rejoin,         // this member must never vote again
   regain_vote,    // it is the learner that has replaced a voter
+  confirm_copy,   // state.db came from another member, so its hash is no vote yet
 };
 
 /// Calls block.

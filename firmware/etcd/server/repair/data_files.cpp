@@ -3,8 +3,8 @@
 #include <format>
 #include <limits>
 
+#include "firmware/etcd/mvcc/state_db/row_sum.h"
 #include "firmware/etcd/raft/log_store/watermark.h"
-#include "firmware/etcd/server/snapshots/snapshot_exchange.h"
 
 namespace tripod::etcd::repair {
 namespace {
@@ -40,6 +40,20 @@ Result<StoredPosition> read_applied(const std::string& path, const std::string& 
   return StoredPosition{.last = {{index}, {term}}, .revision = main_of(newest)};
 }
 
+Result<> check_rows(StateDb& state) {
+  constexpr std::size_t all = std::numeric_limits<std::size_t>::max();
+  TRY(state.check(all).transform_error(sqlite::as_damage));
+  return state.load(all, [](RowId, const Row&) { return true; }).transform_error(sqlite::as_damage);
+}
+
+Result<HistoryReport> read_committed_in(raft::LogStore log) {
+  const raft::Recovered& held = log.recovered();
+  raft::LogPosition committed = held.base;
+  for (const raft::TermRun& run : held.term_runs)
+    if (run.first <= held.hard_state.commit) committed = {held.hard_state.commit, run.term};
+  return report_of_committed(committed, TRY(read_epochs(log, 0)));
+}
+
 /// Fails if `read` has failed for another reason than damage, such as a server that has started.
 template <typename T>
 Result<> check_conclusive(const Result<T>& read) {
@@ -55,7 +69,8 @@ DataFiles::DataFiles(os::Storage& storage, const Options& options)
       marks_(storage, options.data_dir),
       log_path_(options.data_dir + "/raft.db"),
       state_path_(options.data_dir + "/state.db"),
-      received_path_(SnapshotExchange::received_path(options)) {}
+      spare_path_(state_path_ + ".spare"),
+      received_path_(spare_path_ + ".new") {}
 
 Result<MemberRecord> DataFiles::identify() {
   auto record =
@@ -86,10 +101,8 @@ Result<raft::Recovered> DataFiles::check_log() {
 }
 
 Result<std::uint64_t> DataFiles::check_state() {
-  constexpr std::size_t all = std::numeric_limits<std::size_t>::max();
   StateDb state = TRY(StateDb::open(state_path_, storage_.vfs_name()));
-  TRY(state.check(all).transform_error(sqlite::as_damage));
-  TRY(state.load(all, [](RowId, const Row&) { return true; }).transform_error(sqlite::as_damage));
+  TRY(check_rows(state));
   if (options_.healing.hooks->open_uncached) {
     const auto disk = TRY(options_.healing.hooks->open_uncached(state_path_));
     std::size_t page = 0;
@@ -135,6 +148,22 @@ Result<StoredPosition> DataFiles::read_position() {
   return position;
 }
 
+HistoryReport DataFiles::read_committed(Damage::Part damaged) {
+  const std::string vfs = storage_.vfs_name();
+  if (damaged != Damage::Part::log) {
+    const auto owner = raft::LogStore::owner(log_path_, vfs).value_or(std::nullopt);
+    if (!owner) return {};
+    return raft::LogStore::open(log_path_, vfs, *owner, {.is_read_only = true})
+        .and_then(read_committed_in)
+        .value_or(HistoryReport());
+  }
+  if (!storage_.exists(state_path_) || marks_.has(RepairMark::check_state)) return {};
+  const auto store = Store::open(state_path_, vfs, 0, [] {});
+  if (!store) return {};
+  return report_of_committed({{(*store)->applied_index()}, {(*store)->applied_term()}},
+                             load_epochs(**store));
+}
+
 Result<> DataFiles::remove_database(const std::string& path) {
   for (const std::string_view suffix : file_suffixes) {
     if (const std::string file = path + std::string(suffix); storage_.exists(file))
@@ -159,20 +188,69 @@ Result<> DataFiles::make_room(std::uint64_t bytes) {
   return remove_database(state_path_ + ".damaged");
 }
 
-Result<SnapshotWriter> DataFiles::receive_state(std::uint64_t bytes) {
-  TRY(remove_database(received_path_));
+Result<SnapshotWriter> DataFiles::receive_spare(std::uint64_t bytes) {
+  TRY(remove_spare());
   TRY(make_room(bytes));
   if (TRY(storage_.free_bytes(options_.data_dir)) < bytes)
     return fail(ErrorCode::no_space, "this board's disk has no room for a second state");
   return SnapshotWriter::create(storage_, received_path_);
 }
 
-Result<> DataFiles::install_state(const SnapshotFacts& facts, MemberId self,
-                                  std::string_view reason) {
+Result<bool> DataFiles::agrees_with_received(std::shared_ptr<sqlite::ScratchWal> open_state) {
+  if (marks_.has(RepairMark::replace_state)) return true;  // a majority has found it wrong
+  const std::string select = "SELECT id, key, created, version, lease, sum, value FROM kv";
+  const sqlite::Options closed{
+      .vfs = storage_.vfs_name(), .create = false, .read_only = true, .immutable = true};
+  const sqlite::Options shared{
+      .scratch = open_state, .checkpoint_wal_pages = 0, .exclusive = false, .create = false};
+  auto own = sqlite::Database::open(state_path_, open_state ? shared : closed);
+  if (!own) return true;
+  auto own_row = own->prepare(select + " WHERE id = ?");
+  auto received = TRY(sqlite::Database::open(received_path_, closed));
+  auto rows = TRY(received.prepare(select));
+  while (own_row && TRY(rows.step())) {
+    const RowId id = rows.column_int64(0);
+    const Row theirs = TRY(checked_row(rows, RowPart::whole, received_path_));
+    own_row->reset();
+    own_row->bind(1, id);
+    if (!own_row->step().value_or(false)) continue;
+    const Result<Row> ours = checked_row(*own_row, RowPart::whole, state_path_);
+    if (ours && sum_of_row(id, *ours) != sum_of_row(id, theirs)) return false;
+  }
+  return true;
+}
+
+Result<> DataFiles::keep_spare(const SnapshotFacts& facts, MemberId self) {
   TRY(adopt_snapshot(storage_, received_path_, facts, self));
+  return put_in_place(storage_, received_path_, spare_path_);
+}
+
+Result<> DataFiles::remove_spare() {
+  TRY(remove_database(received_path_));
+  return remove_database(spare_path_);
+}
+
+Result<SnapshotFacts> DataFiles::check_spare() {
+  StateDb spare = TRY(StateDb::open(spare_path_, storage_.vfs_name()));
+  TRY(check_rows(spare));
+  const std::optional<SnapshotFacts> facts = installed_snapshot(spare);
+  if (!facts) return fail(ErrorCode::corrupt, spare_path_ + " is no snapshot");
+  return *facts;
+}
+
+Result<> DataFiles::install_spare(const raft::Recovered& log, std::string_view reason) {
+  if (!storage_.exists(spare_path_)) return fail(ErrorCode::not_found, "there is no spare state");
+  const Result<SnapshotFacts> facts = check_spare();
+  if (!facts) return fail(ErrorCode::conflict, facts.error().message);
+  const raft::LogPosition position{{facts->index}, {facts->term}};
+  if (position.index < log.base.index ||
+      (position.index <= log.hard_state.commit && log.lacks(position)))
+    return fail(ErrorCode::conflict, "its state does not fit this member's log");
+  TRY(remove_side_files(storage_, spare_path_));
+  TRY(marks_.set(RepairMark::confirm_copy, "state.db came from another member"));
   TRY(marks_.set(RepairMark::replace_state, reason));
   TRY(set_aside(state_path_));
-  TRY(put_in_place(storage_, received_path_, state_path_));
+  TRY(put_in_place(storage_, spare_path_, state_path_));
   TRY(marks_.clear(RepairMark::check_state));
   TRY(marks_.clear(RepairMark::replace_state));
   return make_room(0);
@@ -190,7 +268,8 @@ Result<> DataFiles::start_as_learner(const MemberRecord& record) {
   MemberBook().begin(record.cluster.members, record.cluster.removed, record.cluster.index, state);
   TRY(state.make_durable());
   using enum RepairMark;
-  for (const RepairMark mark : {check_state, replace_state, rejoin}) TRY(marks_.clear(mark));
+  for (const RepairMark mark : {check_state, replace_state, confirm_copy, rejoin})
+    TRY(marks_.clear(mark));
   return {};
 }
 

@@ -3,6 +3,7 @@
 // the marks (../origin/repair_marks.h) make the next start go on. Calls block.
 
 #include "firmware/etcd/options.h"
+#include "firmware/etcd/server/history/report.h"
 #include "firmware/etcd/server/origin/repair_marks.h"
 #include "firmware/etcd/server/repair/protocol.h"
 
@@ -38,9 +39,22 @@ class DataFiles {
   /// the member runs.
   Result<StoredPosition> read_position();
 
-  /// Makes room for a state of that size at received_path(), as far as kept files allow.
-  Result<SnapshotWriter> receive_state(std::uint64_t bytes);
-  Result<> install_state(const SnapshotFacts& facts, MemberId self, std::string_view reason);
+  /// What the file that is not `damaged` proves to be committed. Empty if it cannot be read.
+  HistoryReport read_committed(Damage::Part damaged);
+
+  // The spare is another member's state that waits beside this one's. These four also work while
+  // the member runs.
+
+  /// Makes that much room, as far as kept files allow.
+  Result<SnapshotWriter> receive_spare(std::uint64_t bytes);
+  /// Whether each row that both states can read is the same in both. The others prove nothing, since
+  /// members compact at different times. `open_state` is null unless the member runs.
+  Result<bool> agrees_with_received(std::shared_ptr<sqlite::ScratchWal> open_state);
+  Result<> keep_spare(const SnapshotFacts& facts, MemberId self);
+  Result<> remove_spare();
+  /// Fails with `not_found` without a spare, and with `conflict` unless it is whole and fits the log.
+  Result<> install_spare(const raft::Recovered& log, std::string_view reason);
+
   /// Replaces both databases by the empty state of a new learner.
   Result<> start_as_learner(const MemberRecord& record);
   /// Replaces the log by one that holds just this batch, which has a configuration.
@@ -52,6 +66,7 @@ class DataFiles {
 
  private:
   Result<> remove_database(const std::string& path);
+  Result<SnapshotFacts> check_spare();
   /// Keeps it as PATH.damaged, in place of the one before.
   Result<> set_aside(const std::string& path);
   /// Deletes the kept files unless the disk has so much room, and plenty beside.
@@ -60,7 +75,7 @@ class DataFiles {
   os::Storage& storage_;
   const Options& options_;
   RepairMarks marks_;
-  std::string log_path_, state_path_, received_path_;
+  std::string log_path_, state_path_, spare_path_, received_path_;
 };
 
 }  // namespace tripod::etcd::repair

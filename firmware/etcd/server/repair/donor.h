@@ -7,6 +7,7 @@
 #include "firmware/etcd/server/history/history_guard.h"
 #include "firmware/etcd/server/repair/protocol.h"
 #include "firmware/etcd/server/snapshots/snapshots.h"
+#include "firmware/etcd/server/upkeep/comparison.h"
 
 namespace tripod::etcd::repair {
 
@@ -21,6 +22,7 @@ class Donor final : public peer::RepairHandler {
     const HistoryGuard& history;
     const peer::Transport& transport;
     Snapshots& snapshots;
+    Comparison& comparison;
   };
 
   Donor(Dependencies member, std::optional<pki::CertificateFacts> certificate)
@@ -32,6 +34,10 @@ class Donor final : public peer::RepairHandler {
   Task<Result<Response>> dispatch(Bytes bytes);
   /// The member that the caller may speak for. `not_found` if the owner has removed it.
   Result<MemberInfo> authorize(const Request& request) const;
+  Result<> check_history(const Request& request) const;
+  Result<> check_state(const Request& request) const;
+  Task<Result<MemberInfo>> check_rejoin(Request request);
+  Task<Result<Response>> describe(Revision hash_revision);
   Task<Result<Response>> open_state(Request request);
   Task<Result<Response>> rejoin(Request request);
   Task<grpc::Reply<void>> replace(MemberInfo damaged);

@@ -2,17 +2,21 @@
 
 #include <format>
 
-#include "firmware/etcd/server/origin/bootstrap.h"
 #include "firmware/etcd/server/origin/force_new_cluster.h"
 #include "platform/base/text.h"
 
 namespace tripod::etcd::repair {
 namespace {
 
-constexpr Duration connect_timeout = std::chrono::seconds(10);
 constexpr Duration retry_interval = std::chrono::seconds(2);
 /// After a power cut the other boards need a while to start, and to elect a leader.
 constexpr Duration stuck_after = std::chrono::seconds(15);
+/// After the first donor has appeared, the others get this time, so that they can be compared.
+constexpr Duration all_donors_timeout = std::chrono::seconds(5);
+/// Each survey of members whose states differ makes them read all their rows.
+constexpr Duration conflict_retry_interval = std::chrono::seconds(15);
+constexpr Duration recheck_backoff_min = std::chrono::seconds(5);
+constexpr Duration recheck_backoff_max = std::chrono::minutes(10);
 constexpr Duration disk_backoff_max = std::chrono::minutes(30);
 constexpr int repairs_max = 3;  // of one start
 
@@ -41,15 +45,21 @@ Task<Result<>> Healer::check_marks() {
       world_.storage.exists(MemberRecord::path_in(options_.data_dir)) &&
       !world_.storage.exists(state))
     co_return fail(ErrorCode::corrupt, state + " is missing");
+  // The start would count this member as a part of a majority, and then ignore the setting.
+  if (force_is_pending(world_, options_) &&
+      world_.storage.exists(MemberRecord::path_in(options_.data_dir)) &&
+      find_damaged_part() == Damage::Part::log)
+    co_return fail(ErrorCode::corrupt, options_.data_dir + "/raft.db is damaged");
   if (!marks.has(RepairMark::check_state)) co_return Result<>{};
   part_ = Damage::Part::state;
   damage_ = marks.reason(RepairMark::check_state);
-  report(Damage::Stage::healing, "all of it is being checked", "wait");
-  CO_TRY(co_await on_disk([this] { return files_.check_state(); }));
+  if (!waiting_since_) report(Damage::Stage::healing, "all of it is being checked", "wait");
+  CO_TRY(co_await async::run_on(world_.storage_lane, [this] { return files_.check_state(); }));
   co_return marks.clear(RepairMark::check_state);
 }
 
 Result<Damage::Part> Healer::find_damaged_part() {
+  passes_checks_ = false;
   Result<std::uint64_t> applied = 0;
   if (world_.storage.exists(options_.data_dir + "/state.db")) applied = files_.check_state();
   // `tripod recover` must not choose a damaged state. The next start checks it again.
@@ -61,20 +71,30 @@ Result<Damage::Part> Healer::find_damaged_part() {
   if (!log && log.error() == ErrorCode::corrupt) return Damage::Part::log;
   whole_log_ = TRY(std::move(log));
   // A whole state proves that the log once had its entries.
-  return applied.value_or(0) > whole_log_.last.value ? Damage::Part::log : Damage::Part::state;
+  if (applied.value_or(0) > whole_log_.last.value) return Damage::Part::log;
+  passes_checks_ = applied && !files_.marks().has(RepairMark::replace_state);
+  return Damage::Part::state;
 }
 
 Task<Result<>> Healer::heal(Error damage) {
   damage_ = std::move(damage.message);
-  part_ = CO_TRY(co_await on_disk([this] { return find_damaged_part(); }));
+  part_ =
+      CO_TRY(co_await async::run_on(world_.storage_lane, [this] { return find_damaged_part(); }));
+  // The start also checks that the two files fit each other, so only it can clear them.
+  const bool was_retried = std::exchange(has_retried_, passes_checks_);
+  if (passes_checks_ && !was_retried) {
+    report(Damage::Stage::healing, "it is being read again", "wait");
+    co_return Result<>{};
+  }
   const bool is_log = part_ == Damage::Part::log;
   const std::string replace = "tripod board replace " + options_.name;
-  if (++repairs_ > repairs_max)
+  if (repairs_ >= repairs_max)
     co_return give_up("it comes back after each repair", "replace this card, then: " + replace);
   if (!force_is_pending(world_, options_)) CO_TRY(review_force(world_, options_));
   CO_TRY(co_await skip_force_with_quorum(world_, options_, tls_, /*may_vote=*/!is_log));
   if (is_log && force_is_pending(world_, options_)) {
     report(Damage::Stage::healing, "force-new-cluster goes on with what is left of it", "wait");
+    ++repairs_;
     CO_TRY(files_.marks().set(RepairMark::rejoin, damage_));  // until the setting has acted
     if (const auto salvaged = files_.salvage_log(); !salvaged)
       co_return give_up(salvaged.error().message,
@@ -85,7 +105,12 @@ Task<Result<>> Healer::heal(Error damage) {
   auto record = files_.identify();
   if (!record) co_return give_up(record.error().message, replace);
   record_ = std::move(*record);
-  if (peers().empty()) {
+  HistoryReport committed =
+      co_await async::run_on(world_.storage_lane, [this] { return files_.read_committed(part_); });
+  DonorClient client(world_, options_, tls_,
+                     {record_, std::move(committed), is_log ? 0 : whole_log_.base.index.value},
+                     differing_);
+  if (client.peers().empty()) {
     std::string remedy = "tripod restore BACKUP --dir FOLDER";
     if (is_log) {
       remedy +=
@@ -98,65 +123,96 @@ Task<Result<>> Healer::heal(Error damage) {
     co_return give_up("[node] self-heal is off",
                       "tripod config set node.self-heal=true, or: " + replace);
   }
-  co_return co_await ask_until_healed();
+  co_return co_await ask_until_healed(&client);
 }
 
-/// The settings may have newer addresses, and are all there is if the record is damaged, too.
-std::vector<std::pair<std::string, os::Address>> Healer::peers() const {
-  std::vector<std::pair<std::string, os::Address>> all;
-  const auto add = [&](const std::string& name, const std::vector<std::string>& urls) {
-    for (const os::Address& address : addresses_of(urls).value_or(std::vector<os::Address>())) {
-      if (name != options_.name && !std::ranges::contains(all, std::pair(name, address)))
-        all.emplace_back(name, address);
-    }
-  };
-  const std::vector<MemberInfo>& members = record_.cluster.members;
-  for (const MemberInfo& member : members)
-    if (member.id != record_.self) add(member.name, member.peer_urls);
-  for (const PlannedMember& member : plan_cluster(options_).value_or(ClusterPlan()).members) {
-    if (members.empty() || std::ranges::contains(members, member.name, &MemberInfo::name))
-      add(member.name, member.peer_urls);
-  }
-  return all;
-}
-
-Task<Result<>> Healer::ask_until_healed() {
+Task<Result<>> Healer::ask_until_healed(DonorClient* client) {
   const bool is_log = part_ == Damage::Part::log;
-  const std::string replace = "tripod board replace " + options_.name;
-  if (is_log) {
-    const auto own = std::ranges::find(record_.cluster.members, record_.self, &MemberInfo::id);
-    CO_TRY(files_.marks().set(RepairMark::rejoin, damage_));
-    if (own == record_.cluster.members.end() || !own->is_learner)
-      CO_TRY(files_.marks().set(RepairMark::regain_vote, damage_));
+  if (!waiting_since_) {
+    waiting_since_ = world_.clock.now();
+    report(Damage::Stage::healing,
+           is_log ? "the board joins the cluster anew" : "the board fetches another one's copy",
+           "wait");
   }
-  report(Damage::Stage::healing,
-         is_log ? "the board joins the cluster anew" : "the board fetches another one's copy",
-         "wait");
-  const MonotonicTime began = world_.clock.now();
-  for (;;) {
-    std::vector<std::string> refusals;
-    for (const auto& [name, address] : peers()) {
-      const Result<> healed = co_await ask(address);
-      if (healed) log_.info("repaired", LogField("by", name));
-      if (healed || healed.error() == ErrorCode::cancelled) co_return healed;
-      if (healed.error() == ErrorCode::not_found && !is_disk_at_fault_)
-        co_return give_up(healed.error().message, replace);
-      if (is_disk_at_fault_) {
-        CO_TRY(co_await wait_for_disk(healed.error()));
-        continue;
-      }
-      refusals.push_back(std::format("{}: {}", name, healed.error().message));
+  recheck_backoff_ = std::clamp(2 * recheck_backoff_, recheck_backoff_min, recheck_backoff_max);
+  const MonotonicTime recheck_at = world_.clock.now() + recheck_backoff_;
+  // The scrub has fetched one before it stopped the member.
+  bool is_healed = !is_log && (co_await install_spare()).has_value();
+  while (!is_healed) {
+    auto survey = co_await client->survey(part_);
+    const Duration waited = world_.clock.now() - *waiting_since_;
+    Result<bool> healed = survey.transform([](const auto&) { return false; });
+    if (!survey || survey->donors.empty()) {
+      donors_due_at_.reset();
+    } else {
+      if (!donors_due_at_) donors_due_at_ = world_.clock.now() + all_donors_timeout;
+      if (survey->is_complete || world_.clock.now() >= *donors_due_at_)
+        healed = co_await ask_donors(client, &*survey);
     }
-    if (world_.clock.now() - began >= stuck_after && !refusals.empty()) {
-      report(Damage::Stage::stuck,
-             std::format("the board waits for {} ({})",
-                         is_log ? "a majority without it" : "one that has a copy",
-                         join(refusals, "; ")),
-             "switch the other boards on. If they have a quorum: " + replace +
-                 ". If most are lost or damaged: tripod recover, or tripod restore BACKUP");
-    }
-    CO_TRY(co_await async::sleep_for(world_.clock, retry_interval));
+    if (!healed && healed.error() == ErrorCode::not_found)
+      co_return give_up(healed.error().message, "tripod board replace " + options_.name);
+    is_healed = CO_TRY(healed);
+    if (is_healed) break;
+    if (waited >= stuck_after && !is_disk_at_fault_) report_waiting(*survey);
+    CO_TRY(co_await async::sleep_for(
+        world_.clock, survey->has_conflict ? conflict_retry_interval : retry_interval));
+    if (world_.clock.now() >= recheck_at) co_return Result<>{};
   }
+  ++repairs_;
+  waiting_since_.reset();
+  donors_due_at_.reset();
+  recheck_backoff_ = {};
+  co_return Result<>{};
+}
+
+Task<Result<bool>> Healer::ask_donors(DonorClient* client, DonorClient::Survey* survey) {
+  is_disk_at_fault_ = false;
+  for (const DonorClient::Peer& donor : survey->donors) {
+    const Result<> healed = co_await repair_by(client, donor);
+    if (healed) {
+      log_.info("repaired", LogField("by", donor.name));
+      co_return true;
+    }
+    if (is_disk_at_fault_) {
+      CO_TRY(co_await wait_for_disk(healed.error()));
+      co_return false;
+    }
+    if (healed.error() == ErrorCode::cancelled || healed.error() == ErrorCode::not_found)
+      co_return std::unexpected(healed.error());
+    survey->refusals.push_back(std::format("{}: {}", donor.name, healed.error().message));
+  }
+  co_return false;
+}
+
+Task<Result<>> Healer::repair_by(DonorClient* client, DonorClient::Peer donor) {
+  const bool is_log = part_ == Damage::Part::log;
+  Result<> granted;
+  // A member that joins anew gives up its state, too, so that is compared first.
+  if (!is_log || (!donor.is_confirmed && !files_.marks().has(RepairMark::rejoin)))
+    granted = co_await client->fetch_state(donor);
+  if (granted && is_log) {
+    CO_TRY(mark_rejoin());
+    granted = co_await client->rejoin(donor.address);
+  }
+  is_disk_at_fault_ = client->is_disk_at_fault();
+  if (!granted || is_log) co_return granted;
+  const Result<> installed = co_await install_spare();
+  is_disk_at_fault_ = !installed && installed.error() != ErrorCode::conflict;
+  co_return installed;
+}
+
+Task<Result<>> Healer::install_spare() {
+  return async::run_on(world_.storage_lane,
+                       [this] { return files_.install_spare(whole_log_, damage_); });
+}
+
+/// Once it is asked, the cluster may remove this member at any time. So the verdict on the log is
+/// final from here on, and not before a majority is there.
+Result<> Healer::mark_rejoin() {
+  const auto own = std::ranges::find(record_.cluster.members, record_.self, &MemberInfo::id);
+  TRY(files_.marks().set(RepairMark::rejoin, damage_));
+  if (own != record_.cluster.members.end() && own->is_learner) return {};
+  return files_.marks().set(RepairMark::regain_vote, damage_);
 }
 
 /// Each attempt may write the whole state, so they become rare.
@@ -170,61 +226,21 @@ Task<Result<>> Healer::wait_for_disk(Error error) {
   co_return co_await async::sleep_for(world_.clock, disk_backoff_);
 }
 
-Task<Result<>> Healer::ask(os::Address address) {
-  is_disk_at_fault_ = false;
-  peer::GuestConnection connection;
-  const Result<> opened = co_await async::with_timeout(
-      world_.clock, connect_timeout, connection.open(world_, tls_, std::move(address)));
-  if (!opened && opened.error() != ErrorCode::cancelled)
-    co_return fail(ErrorCode::unavailable, "it does not answer");
-  CO_TRY(opened);
-  auto repair = part_ == Damage::Part::log ? rejoin(&connection) : fetch_state(&connection);
-  co_return co_await std::move(repair);
-}
-
-Task<Result<Response>> Healer::call(peer::GuestConnection* connection, Request::Kind kind) {
-  const Request request{kind, record_.cluster.cluster, record_.self, record_.history,
-                        whole_log_.base.index.value};
-  const Result<Bytes> answer = co_await async::with_timeout(
-      world_.clock, peer::repair_timeout,
-      connection->call(peer::FrameType::repair, to_bytes(request), peer::FrameType::repair));
-  if (!answer && answer.error() == ErrorCode::denied)
-    co_return fail(ErrorCode::unavailable, "it refuses repairs, as releases before 0.4.0 do");
-  Response response = CO_TRY(answer.and_then(parse_response));
-  if (response.refusal.empty()) co_return response;
-  co_return fail(response.is_removed ? ErrorCode::not_found : ErrorCode::unavailable,
-                 response.refusal);
-}
-
-Task<Result<>> Healer::fetch_state(peer::GuestConnection* connection) {
-  const Response offer = CO_TRY(co_await call(connection, Request::Kind::open_state));
-  const raft::LogPosition position{{offer.facts.index}, {offer.facts.term}};
-  if (position.index < whole_log_.base.index ||
-      (position.index <= whole_log_.hard_state.commit && whole_log_.lacks(position)))
-    co_return fail(ErrorCode::conflict, "its state does not fit this member's log");
-  auto writer = CO_TRY(co_await on_disk([&] { return files_.receive_state(offer.size_bytes); }));
-  for (std::uint64_t left = offer.size_bytes; left > 0;) {
-    const Response piece = CO_TRY(co_await call(connection, Request::Kind::read_state));
-    if (piece.data.empty() || piece.data.size() > left)
-      co_return fail(ErrorCode::invalid, "its snapshot has another size than it said");
-    left -= piece.data.size();
-    CO_TRY(co_await on_disk(
-        [&] { return left > 0 ? writer.append(piece.data) : writer.finish(piece.data); }));
+void Healer::report_waiting(const DonorClient::Survey& survey) {
+  const bool is_log = part_ == Damage::Part::log;
+  std::string remedy = std::format(
+      "switch the other boards on. If they have a quorum: tripod board replace {}. If most are "
+      "lost or damaged: tripod recover, or tripod restore BACKUP",
+      options_.name);
+  if (survey.has_conflict) {
+    remedy = "find out which of the other boards has wrong data, and switch it off";
+    if (is_log) remedy += ". If no quorum is left then: tripod recover";
   }
-  writer = {};
-  co_return co_await on_disk(
-      [&] { return files_.install_state(offer.facts, record_.self, damage_); });
-}
-
-Task<Result<>> Healer::rejoin(peer::GuestConnection* connection) {
-  const Response response = CO_TRY(co_await call(connection, Request::Kind::rejoin));
-  const MemberRecord next = CO_TRY(parse_record(response.data));
-  const auto own = std::ranges::find(next.cluster.members, next.self, &MemberInfo::id);
-  if (own == next.cluster.members.end() || !own->is_learner || next.self == record_.self)
-    co_return fail(ErrorCode::conflict, "the members have changed meanwhile");
-  Result<> started = files_.start_as_learner(next);
-  is_disk_at_fault_ = !started;
-  co_return started;
+  report(Damage::Stage::stuck,
+         std::format("the board waits for {} ({})",
+                     is_log ? "a majority without it" : "one that has a copy",
+                     join(survey.refusals, "; ")),
+         std::move(remedy));
 }
 
 void Healer::report(Damage::Stage stage, const std::string& progress, std::string remedy) {

@@ -9,7 +9,7 @@
 namespace tripod::etcd::repair {
 namespace {
 
-using Fields = std::array<wire::Field, 9>;  // by number
+using Fields = std::array<wire::Field, 15>;  // by number
 
 Result<Fields> fields_of(BytesView bytes) {
   Fields fields;
@@ -20,12 +20,19 @@ Result<Fields> fields_of(BytesView bytes) {
   return fields;
 }
 
-/// As the fields from 1 on.
-Bytes from_numbers(std::initializer_list<std::uint64_t> numbers) {
+/// As the fields from `field` on.
+Bytes from_numbers(std::initializer_list<std::uint64_t> numbers, std::uint32_t field = 1) {
   Bytes out;
-  std::uint32_t field = 0;
-  for (const std::uint64_t number : numbers) wire::append_number(out, ++field, number);
+  for (const std::uint64_t number : numbers) wire::append_number(out, field++, number);
   return out;
+}
+
+std::uint64_t number_of(Revision revision) {
+  return static_cast<std::uint64_t>(revision);
+}
+
+Revision revision_in(const wire::Field& field) {
+  return static_cast<Revision>(field.value);
 }
 
 constexpr std::size_t checksum_digits = 8;
@@ -39,16 +46,23 @@ std::string checksum_of(BytesView bytes) {
 }  // namespace
 
 Bytes to_bytes(const Request& request) {
-  return from_numbers({std::to_underlying(request.kind), request.cluster, request.member,
-                       request.history, request.index_min});
+  Bytes out = from_numbers({std::to_underlying(request.kind), request.cluster, request.member,
+                            request.history, request.index_min, number_of(request.hash_revision)});
+  wire::append_bytes(out, 7, request.report);
+  return out;
 }
 
 Result<Request> parse_request(BytesView bytes) {
   const Fields fields = TRY(fields_of(bytes));
-  if (fields[1].value == 0 || fields[1].value > std::to_underlying(Request::Kind::rejoin))
+  if (fields[1].value == 0 || fields[1].value > std::to_underlying(Request::Kind::check_rejoin))
     return fail(ErrorCode::unsupported, "unknown kind of repair");
-  return Request{static_cast<Request::Kind>(fields[1].value), fields[2].value, fields[3].value,
-                 fields[4].value, fields[5].value};
+  return Request{static_cast<Request::Kind>(fields[1].value),
+                 fields[2].value,
+                 fields[3].value,
+                 fields[4].value,
+                 fields[5].value,
+                 revision_in(fields[6]),
+                 Bytes(fields[7].bytes)};
 }
 
 Bytes to_bytes(const Response& response) {
@@ -57,7 +71,11 @@ Bytes to_bytes(const Response& response) {
                             response.size_bytes, response.is_removed ? 1U : 0U});
   wire::append_bytes(out, 7, response.refusal);
   wire::append_bytes(out, 8, response.data);
-  return out;
+  const PeerHash& own = response.hash;
+  return out + from_numbers({response.knows_checks ? 1U : 0U, number_of(own.revision),
+                             own.hash.hash, number_of(own.hash.compact_revision),
+                             number_of(own.hash.revision), own.is_copy ? 1U : 0U},
+                            9);
 }
 
 Result<Response> parse_response(BytesView bytes) {
@@ -67,7 +85,12 @@ Result<Response> parse_response(BytesView bytes) {
       .is_removed = fields[6].value != 0,
       .data = Bytes(fields[8].bytes),
       .facts = {fields[1].value, fields[2].value, fields[3].value, fields[4].value, {}, {}},
-      .size_bytes = fields[5].value};
+      .size_bytes = fields[5].value,
+      .knows_checks = fields[9].value != 0,
+      .hash = {.hash = {static_cast<std::uint32_t>(fields[11].value), revision_in(fields[12]),
+                        revision_in(fields[13])},
+               .revision = revision_in(fields[10]),
+               .is_copy = fields[14].value != 0}};
 }
 
 Bytes to_bytes(const MemberRecord& record) {

@@ -2,9 +2,9 @@
 
 #include <format>
 
-#include "firmware/etcd/server/repair/data_files.h"
 #include "firmware/etcd/server/repair/donor.h"
 #include "firmware/protocol/faults.h"
+#include "platform/base/text.h"
 
 namespace tripod::etcd::repair {
 namespace {
@@ -13,7 +13,11 @@ namespace {
 constexpr Duration first_scrub_delay_max = std::chrono::minutes(30);
 /// With pieces of 128 KiB, the scrub reads at most 2.5 MiB a second.
 constexpr Duration scrub_pause = Milliseconds(50);
-constexpr std::size_t scrubbed_pages = 32;
+/// Damage counts only if it is found again after this time.
+constexpr Duration confirm_delay = std::chrono::seconds(1);
+/// While a repair has to wait, the scrub runs more often.
+constexpr Duration retry_backoff_min = std::chrono::seconds(10);
+constexpr Duration retry_backoff_max = std::chrono::minutes(30);
 
 /// Unless the disk has it, or one with a later list: after a start, the log is applied again.
 Result<> store_record(os::Storage& storage, const Options& options, const MemberRecord& record) {
@@ -39,21 +43,13 @@ Task<Result<>> check_exists(os::World world, std::string path) {
 
 }  // namespace
 
-Scrubber::Scrubber(Ground& ground, Consensus& consensus, const HistoryGuard& history,
-                   const peer::Transport& transport, const Housekeeper& housekeeper,
-                   Comparison& comparison)
-    : ground_(ground),
-      consensus_(consensus),
-      history_(history),
-      transport_(transport),
-      housekeeper_(housekeeper),
-      comparison_(comparison) {}
+Scrubber::Scrubber(Dependencies member, PeerTls tls)
+    : ground_(member.ground), member_(member), tls_(std::move(tls)) {}
 
 void Scrubber::start() {
   after_apply();
-  const HealingOptions& healing = ground_.options.healing;
-  if (healing.scrub_interval > Duration() && healing.hooks->open_uncached)
-    ground_.scope.spawn(run());
+  ground_.on_damaged_read = [this] { damaged_read_.notify(); };
+  if (ground_.options.healing.hooks->open_uncached) ground_.scope.spawn(run());
 }
 
 void Scrubber::after_apply() {
@@ -64,7 +60,7 @@ void Scrubber::after_apply() {
 }
 
 Task<void> Scrubber::write_record() {
-  const MemberRecord record = record_of(ground_, history_, ground_.self());
+  const MemberRecord record = record_of(ground_, member_.history, ground_.self());
   if (record.history == 0) co_return;
   const Result<> stored = co_await async::run_on(ground_.world.storage_lane, [&] {
     return store_record(ground_.world.storage, ground_.options, record);
@@ -74,38 +70,68 @@ Task<void> Scrubber::write_record() {
 }
 
 Task<void> Scrubber::run() {
-  os::Clock& clock = ground_.world.clock;
   const Duration interval = ground_.options.healing.scrub_interval;
   auto& scrubs = ground_.metrics.counter("tripod_etcd_scrubs_total",
                                          "Times that all data of the member were checked.");
   // Boards start together after a power cut, but should not restart together for a repair.
   Duration pause = std::min(interval, first_scrub_delay_max) *
                    static_cast<int>(50 + ground_.world.entropy.next() % 50) / 100;
+  Duration backoff{};
   int failures = 0;
-  while (restart_reason_.empty() && co_await async::sleep_for(clock, pause)) {
-    const Result<> scrubbed = co_await scrub_once();
-    if (scrubbed) scrubs.add();
+  while (restart_reason_.empty() && co_await wait(pause)) {
+    Result<Findings> found = co_await scrub_and_confirm();
+    if (found) co_await act_on(*found);
+    if (found && found->damage.empty()) scrubs.add();
     // One scrub may fail because a member is away, or because the state is being replaced.
-    failures = scrubbed ? 0 : failures + 1;
-    ground_.log.set_fault(protocol::faults::etcd_upkeep,
-                          failures < 3 ? "" : scrubbed.error().message, "the scrub");
-    if (!scrubbed && scrubbed.error() != ErrorCode::cancelled)
-      ground_.log.warn("the scrub has ended early", LogField("why", scrubbed.error().message));
-    pause = interval;
+    failures = found ? 0 : failures + 1;
+    ground_.log.set_fault(protocol::faults::etcd_upkeep, failures < 3 ? "" : found.error().message,
+                          "the scrub");
+    if (!found && found.error() != ErrorCode::cancelled)
+      ground_.log.warn("the scrub has ended early", LogField("why", found.error().message));
+    backoff = reported_.empty() ? Duration()
+                                : std::clamp(2 * backoff, retry_backoff_min, retry_backoff_max);
+    const bool is_sooner = backoff > Duration() && (interval == Duration() || backoff < interval);
+    pause = is_sooner ? backoff : interval;
   }
 }
 
-Task<Result<>> Scrubber::scrub_once() {
-  co_await write_record();
-  for (const Damage::Part part : {Damage::Part::log, Damage::Part::state}) {
-    auto scrub = part == Damage::Part::log ? scrub_log() : scrub_state();
-    const Result<> scrubbed = co_await std::move(scrub);
-    if (!scrubbed && scrubbed.error() == ErrorCode::corrupt)
-      on_damage(part, scrubbed.error().message);
-    CO_TRY(scrubbed);
+/// A pause of zero has no end. A damaged read ends the pause, unless the damage is known.
+Task<Result<>> Scrubber::wait(Duration pause) {
+  os::Clock& clock = ground_.world.clock;
+  if (!reported_.empty()) co_return co_await async::sleep_for(clock, pause);
+  if (pause == Duration()) co_return co_await damaged_read_.wait();
+  const Result<> woken = co_await async::with_timeout(clock, pause, damaged_read_.wait());
+  co_return !woken && woken.error() == ErrorCode::timeout ? Result<>() : woken;
+}
+
+Task<Result<Scrubber::Findings>> Scrubber::scrub_and_confirm() {
+  Findings first = CO_TRY(co_await scrub_once());
+  const auto is_known = [this](const auto& each) { return reported_.contains(each.first); };
+  if (std::ranges::all_of(first.damage, is_known)) co_return first;
+  CO_TRY(co_await async::sleep_for(ground_.world.clock, confirm_delay));
+  Findings second = CO_TRY(co_await scrub_once());
+  // The owner learns of a read error that has passed, since it is a sign of a worn card.
+  for (const auto& [part, detail] : first.damage) {
+    if (part != Damage::Part::hash && !second.damage.contains(part))
+      report({part, Damage::Stage::healing, detail + ", but a second read was right", "wait"});
   }
-  co_await compare();
-  co_return Result<>{};
+  co_return second;
+}
+
+Task<Result<Scrubber::Findings>> Scrubber::scrub_once() {
+  co_await write_record();
+  Findings found;
+  if (const Result<> log = co_await scrub_log(); !log) {
+    if (log.error() != ErrorCode::corrupt) co_return std::unexpected(log.error());
+    found.damage[Damage::Part::log] = log.error().message;
+  }
+  const Result<Agreement> state = co_await scrub_state();
+  if (!state && state.error() != ErrorCode::corrupt) co_return std::unexpected(state.error());
+  if (!state) found.damage[Damage::Part::state] = state.error().message;
+  found.agreement = state.value_or(Agreement::unknown);
+  if (found.agreement == Agreement::outvoted)
+    found.damage[Damage::Part::hash] = "its etcd state differs from that of most members";
+  co_return found;
 }
 
 Task<Result<>> Scrubber::scrub_log() {
@@ -113,79 +139,129 @@ Task<Result<>> Scrubber::scrub_log() {
   CO_TRY(co_await check_exists(ground_.world, ground_.options.data_dir + "/raft.db-wal"));
   for (bool is_end = false; !is_end;) {
     CO_TRY(co_await async::sleep_for(ground_.world.clock, scrub_pause));
-    is_end = CO_TRY(
-        co_await consensus_.replica().scrub_log(ground_.options.healing.hooks->open_uncached));
+    is_end = CO_TRY(co_await member_.consensus.replica().scrub_log(
+        ground_.options.healing.hooks->open_uncached));
   }
   co_return Result<>{};
 }
 
-Task<Result<>> Scrubber::scrub_state() {
-  const HealingOptions& healing = ground_.options.healing;
+Task<Result<Agreement>> Scrubber::scrub_state() {
   const std::string path = ground_.state_path();
-  if (!housekeeper_.is_paused()) CO_TRY(co_await check_exists(ground_.world, path));
-  for (std::size_t page = 0;; page += scrubbed_pages) {
-    CO_TRY(co_await async::sleep_for(ground_.world.clock, scrub_pause));
-    // A snapshot pauses the housekeeper, and waits for the lane, before it replaces the file.
-    if (housekeeper_.is_paused()) co_return fail(ErrorCode::unavailable, "a snapshot has arrived");
-    if (opened_state_.expired()) state_on_disk_ = CO_TRY(healing.hooks->open_uncached(path));
-    opened_state_ = ground_.store->db().scratch();
-    const auto done = co_await async::run_on(
-        ground_.world.storage_lane, [&, scratch = ground_.store->db().scratch().get()] {
-          return scratch->scrub(*state_on_disk_, page, scrubbed_pages, healing.enabled);
-        });
-    if (!done) co_return wrap(path + " is damaged", done.error());
-    if (done->pages_rewritten > 0) {
-      report({.part = Damage::Part::state,
-              .detail = std::format("{} had {} damaged page(s), which were rewritten from memory",
-                                    path, done->pages_rewritten)});
-      report({.part = Damage::Part::state, .stage = Damage::Stage::healed});
-    }
-    if (done->is_end) co_return Result<>{};
+  if (!member_.housekeeper.is_paused()) CO_TRY(co_await check_exists(ground_.world, path));
+  const std::size_t rewritten = CO_TRY(co_await member_.pages.check(
+      {.pause = scrub_pause, .rewrites = ground_.options.healing.enabled}));
+  if (rewritten > 0) {
+    report({.part = Damage::Part::state,
+            .detail = std::format("{} had {} damaged page(s), which were rewritten from memory",
+                                  path, rewritten)});
   }
+  const std::weak_ptr<sqlite::ScratchWal> compared = ground_.store->db().scratch();
+  const Agreement agreement = CO_TRY(co_await member_.comparison.with_majority());
+  if (compared.expired() || member_.housekeeper.is_paused())
+    co_return fail(ErrorCode::unavailable, "a snapshot has arrived");
+  // A snapshot waits for the lane before it sets the mark again.
+  if (agreement == Agreement::confirmed) {
+    CO_TRY(co_await async::run_on(ground_.world.storage_lane, [this] {
+      return ground_.marks().clear(RepairMark::confirm_copy);
+    }));
+  }
+  co_return agreement;
 }
 
-Task<void> Scrubber::compare() {
-  const Result<Agreement> agreement = co_await comparison_.with_majority();
-  if (!agreement) co_return on_damage(Damage::Part::state, agreement.error().message);
-  report({Damage::Part::state, Damage::Stage::healed});
-  if (agreement == Agreement::agrees) report({Damage::Part::hash, Damage::Stage::healed});
-  if (agreement == Agreement::outvoted)
-    on_damage(Damage::Part::hash, "its etcd state differs from that of most members");
-  if (agreement != Agreement::undecided) co_return;
-  report({Damage::Part::hash, Damage::Stage::stuck,
-          "its etcd state differs from another member's, and no majority tells which is right",
-          "switch all boards on; with two members: tripod board replace the one that is wrong"});
-}
-
-void Scrubber::on_damage(Damage::Part part, const std::string& detail) {
+Task<void> Scrubber::act_on(Findings findings) {
   using enum Damage::Part;
-  if (!ground_.options.healing.enabled) {
-    return report({part, Damage::Stage::stuck, detail,
-                   "tripod config set node.self-heal=true, or: tripod board replace " +
-                       ground_.options.name});
+  const auto& damage = findings.damage;
+  if (reported_.contains(log) && !damage.contains(log)) report({log, Damage::Stage::healed});
+  if (!damage.contains(state)) report({state, Damage::Stage::healed});
+  if (findings.agreement == Agreement::agrees || findings.agreement == Agreement::confirmed)
+    report({hash, Damage::Stage::healed});
+  if (findings.agreement == Agreement::undecided) {
+    report({hash, Damage::Stage::stuck,
+            "its etcd state differs from another member's, and no majority tells which is right",
+            "switch all boards on. If this stays: tripod board replace each one that is wrong"});
   }
-  // A restart might be the end of a member that still serves.
-  if (part == log && housekeeper_.no_space()) {
-    return report({part, Damage::Stage::stuck, detail + ", and the disk has no room for a new one",
-                   "make room, and do not reboot before the next scrub; see: tripod disk usage " +
-                       ground_.options.name});
+  if (damage.empty()) co_return;
+  const std::optional<Obstacle> obstacle = co_await prepare_repair(
+      damage.contains(log), damage.contains(state) || damage.contains(hash));
+  if (ground_.stopping) co_return;
+  for (const auto& [part, detail] : damage) {
+    if (obstacle) {
+      report({part, Damage::Stage::stuck, detail + obstacle->why, obstacle->remedy});
+      continue;
+    }
+    report({part == log ? log : state, Damage::Stage::healing, detail, "wait"});
+    if (part != log)
+      ground_.mark(part == hash ? RepairMark::replace_state : RepairMark::check_state, detail);
+    restart_reason_ = detail;
   }
-  if (part == state && transport_.connected_count() == 0) {
-    return report({part, Damage::Stage::stuck, detail + ", and no other member is connected",
-                   "switch the other boards on. If there are none, save what kubectl still shows, "
-                   "then reboot; the board may need: tripod restore BACKUP"});
-  }
-  report({part == log ? log : state, Damage::Stage::healing, detail, "wait"});
-  is_log_damaged_ = part == log;
-  if (part != log)
-    ground_.mark(part == hash ? RepairMark::replace_state : RepairMark::check_state, detail);
-  restart_reason_ = detail;
+  if (obstacle) co_return;
+  is_log_damaged_ = damage.contains(log);
   restart_observers_.notify();
 }
 
-void Scrubber::report(const Damage& damage) const {
-  if (damage.stage != Damage::Stage::healed)
+/// A member that serves with damaged files would not start with them.
+Task<std::optional<Scrubber::Obstacle>> Scrubber::prepare_repair(bool of_log, bool of_state) {
+  const std::string& name = ground_.options.name;
+  if (!ground_.options.healing.enabled)
+    co_return Obstacle{"",
+                       "tripod config set node.self-heal=true, or: tripod board replace " + name};
+  if (of_log && member_.housekeeper.no_space()) {
+    co_return Obstacle{
+        ", and the disk has no room for a new log",
+        "make room, and do not reboot before the next scrub; see: tripod disk usage " + name};
+  }
+  if (of_log && !log_in_memory())
+    co_return Obstacle{", and some entries are only on the disk", "wait, and do not reboot"};
+  // Writing the log anew also writes the state, which may fail. Then the member must join anew.
+  if (of_log && of_state &&
+      2 * member_.transport.connected_count() <= ground_.store->members().all().size()) {
+    co_return Obstacle{", and the other members have no majority",
+                       "switch the other boards on, and do not reboot this one"};
+  }
+  if (!of_state) co_return std::nullopt;
+  co_return co_await fetch_spare();
+}
+
+Task<std::optional<Scrubber::Obstacle>> Scrubber::fetch_spare() {
+  const Store& store = *ground_.store;
+  const raft::LogPosition applied{{store.applied_index()}, {store.applied_term()}};
+  DonorClient client(ground_.world, ground_.options, tls_,
+                     {.record = record_of(ground_, member_.history, ground_.self()),
+                      .committed = report_of_committed(applied, member_.history.report().epochs),
+                      .log_base = applied.index.value,
+                      .disk_reserve_bytes = ground_.options.disk_reserve_bytes,
+                      .open_state = ground_.store->db().scratch()},
+                     differing_);
+  // The others get the time to apply as much.
+  std::ignore = co_await async::sleep_for(ground_.world.clock, ground_.options.election_timeout);
+  auto survey = co_await client.survey(Damage::Part::state);
+  if (!survey) survey = DonorClient::Survey{.refusals = {survey.error().message}};
+  for (const DonorClient::Peer& donor : survey->donors) {
+    const Result<> fetched = co_await client.fetch_state(donor);
+    if (fetched) co_return std::nullopt;
+    std::ignore = co_await async::run_on(ground_.world.storage_lane, [this] {
+      return DataFiles(ground_.world.storage, ground_.options).remove_spare();
+    });
+    if (client.is_disk_at_fault()) {
+      co_return Obstacle{
+          ", and a copy cannot be stored: " + fetched.error().message,
+          "make room, or replace this card; see: tripod disk usage " + ground_.options.name};
+    }
+    survey->refusals.push_back(std::format("{}: {}", donor.name, fetched.error().message));
+  }
+  std::string why = ", and no other member gives a whole copy";
+  if (!survey->refusals.empty()) why += std::format(" ({})", join(survey->refusals, "; "));
+  co_return Obstacle{std::move(why),
+                     "switch the other boards on, and do not reboot this one. If none has a whole "
+                     "copy, save what kubectl still shows, then: tripod restore BACKUP"};
+}
+
+void Scrubber::report(const Damage& damage) {
+  if (damage.stage == Damage::Stage::healed) {
+    reported_.erase(damage.part);
+  } else if (std::exchange(reported_[damage.part], damage.detail) != damage.detail) {
     ground_.log.error("the scrub has found damage", LogField("what", damage.detail));
+  }
   ground_.options.healing.hooks->report(damage);
 }
 
@@ -195,11 +271,10 @@ void Scrubber::after_stop() {
     ground_.log.error("cannot rewrite the log", LogField("why", rewritten.error().message));
 }
 
-/// This process has forgotten nothing: the state has the applied entries, and Raft has the rest.
-Result<> Scrubber::rewrite_log() {
-  Store& store = *ground_.store;
-  while (!store.go_on(1)) continue;
-  const raft::Raft& core = consensus_.replica().raft();
+/// This process has forgotten nothing if the state has the applied entries, and Raft has the rest.
+std::optional<raft::PersistBatch> Scrubber::log_in_memory() const {
+  const Store& store = *ground_.store;
+  const raft::Raft& core = member_.consensus.replica().raft();
   const raft::Status status = core.status();
   const raft::LogIndex applied{store.applied_index()};
   raft::PersistBatch batch;
@@ -207,14 +282,21 @@ Result<> Scrubber::rewrite_log() {
   batch.conf_state = status.conf_state;
   batch.reset = {applied, {store.applied_term()}};
   batch.entries = core.cached_entries(applied.next());
-  if (applied.value + batch.entries.size() != status.last.index.value)
-    return fail(ErrorCode::unavailable, "some entries are only on the disk");
+  if (applied.value + batch.entries.size() != status.last.index.value) return std::nullopt;
+  return batch;
+}
+
+Result<> Scrubber::rewrite_log() {
+  Store& store = *ground_.store;
+  while (!store.go_on(1)) continue;
+  const std::optional<raft::PersistBatch> batch = log_in_memory();
+  if (!batch) return fail(ErrorCode::unavailable, "some entries are only on the disk");
   store.db().begin();
   store.commit();
   TRY(store.db().make_durable());
-  consensus_.replica().close_log();
+  member_.consensus.replica().close_log();
   return DataFiles(ground_.world.storage, ground_.options)
-      .rewrite_log({.cluster = ground_.origin.cluster, .member = status.id}, batch);
+      .rewrite_log({.cluster = ground_.origin.cluster, .member = {ground_.self()}}, *batch);
 }
 
 }  // namespace tripod::etcd::repair

@@ -1,20 +1,30 @@
 #pragma once
 // Looks for damage while the member runs. It slowly reads both databases from the disk, compares
 // the state with the other members', and keeps the MemberRecord current. It writes nothing while
-// all is well. Most repairs need a restart, for which it asks.
+// all is well. Most repairs need a restart. It asks for one only when it has all that the repair
+// needs: until then the member serves on.
 //
 // Lives on the loop thread.
 
 #include "firmware/etcd/server/history/history_guard.h"
+#include "firmware/etcd/server/repair/donor_client.h"
 #include "firmware/etcd/server/upkeep/comparison.h"
 
 namespace tripod::etcd::repair {
 
 class Scrubber {
  public:
-  Scrubber(Ground& ground, Consensus& consensus, const HistoryGuard& history,
-           const peer::Transport& transport, const Housekeeper& housekeeper,
-           Comparison& comparison);
+  struct Dependencies {
+    Ground& ground;
+    Consensus& consensus;
+    const HistoryGuard& history;
+    const peer::Transport& transport;
+    const Housekeeper& housekeeper;
+    StatePages& pages;
+    Comparison& comparison;
+  };
+
+  Scrubber(Dependencies member, PeerTls tls);
 
   void start();
   /// Entries were applied, or a snapshot was installed.
@@ -27,26 +37,38 @@ class Scrubber {
   Observers& restart_observers() { return restart_observers_; }
 
  private:
+  struct Findings {
+    std::map<Damage::Part, std::string> damage = {};
+    Agreement agreement = Agreement::unknown;
+  };
+  /// What keeps a repair from being done.
+  struct Obstacle {
+    std::string why;
+    std::string remedy;
+  };
+
   Task<void> run();
-  Task<Result<>> scrub_once();
+  Task<Result<>> wait(Duration pause);
+  Task<Result<Findings>> scrub_and_confirm();
+  Task<Result<Findings>> scrub_once();
   Task<Result<>> scrub_log();
-  Task<Result<>> scrub_state();
-  Task<void> compare();
+  Task<Result<Agreement>> scrub_state();
   Task<void> write_record();
+  Task<void> act_on(Findings findings);
+  Task<std::optional<Obstacle>> prepare_repair(bool of_log, bool of_state);
+  Task<std::optional<Obstacle>> fetch_spare();
+  std::optional<raft::PersistBatch> log_in_memory() const;
   Result<> rewrite_log();
-  void on_damage(Damage::Part part, const std::string& detail);
-  void report(const Damage& damage) const;
+  void report(const Damage& damage);
 
   Ground& ground_;
-  Consensus& consensus_;
-  const HistoryGuard& history_;
-  const peer::Transport& transport_;
-  const Housekeeper& housekeeper_;
-  Comparison& comparison_;
-  std::unique_ptr<os::UncachedFile> state_on_disk_;  // kept open for the sake of SQLite's locks
-  std::weak_ptr<sqlite::ScratchWal> opened_state_;   // expires when a snapshot replaces the file
+  Dependencies member_;
+  PeerTls tls_;
+  async::Signal damaged_read_;
   std::pair<std::uint64_t, std::uint64_t>
-      recorded_;  // the applied term, and the index of the members
+      recorded_;                                  // the applied term, and the index of the members
+  std::map<Damage::Part, std::string> reported_;  // and not healed
+  DonorClient::Differing differing_;
   bool is_log_damaged_ = false;
   std::string restart_reason_;
   Observers restart_observers_;

@@ -86,6 +86,7 @@ Result<> SnapshotExchange::replace_state(const std::string& path) {
   // were applied since the last commit.
   store.commit();
   TRY(store.db().make_durable());
+  TRY(ground_.marks().set(RepairMark::confirm_copy, "state.db came from the leader"));
   store.close();
   auto done = put_in_place(ground_.world.storage, path, ground_.state_path());
   if (done) done = store.reopen(ground_.state_path(), ground_.world.storage.vfs_name());

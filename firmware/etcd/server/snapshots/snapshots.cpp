@@ -4,8 +4,12 @@
 
 namespace tripod::etcd {
 
-SnapshotStream::SnapshotStream(os::World world, const StateDb& db, SnapshotReader reader)
-    : world_(world), db_(db), facts_(reader.facts()), size_bytes_(reader.size_bytes()) {
+SnapshotStream::SnapshotStream(os::World world, SnapshotReader reader,
+                               std::function<void()> on_damage)
+    : world_(world),
+      on_damage_(std::move(on_damage)),
+      facts_(reader.facts()),
+      size_bytes_(reader.size_bytes()) {
   reader_ = std::make_shared<std::optional<SnapshotReader>>(std::move(reader));
 }
 
@@ -25,12 +29,16 @@ async::Oneshot<void> SnapshotStream::begin_read(std::size_t bytes_max) {
 Task<Result<Bytes>> SnapshotStream::read(std::size_t bytes_max) {
   if (!next_) co_await begin_read(bytes_max).uncancellable();
   Result<Bytes> piece = *std::exchange(next_, std::nullopt);
-  if (!piece && piece.error() == ErrorCode::corrupt) db_.fail_fatally(piece.error());
+  if (!piece && piece.error() == ErrorCode::corrupt) on_damage_();
   co_return piece;
 }
 
-Snapshots::Snapshots(const os::World& world, const StateDb& db, std::string path, Commit commit)
-    : world_(world), db_(db), path_(std::move(path)), commit_(std::move(commit)) {}
+Snapshots::Snapshots(const os::World& world, std::string path, Commit commit,
+                     std::function<void()> on_damage)
+    : world_(world),
+      path_(std::move(path)),
+      commit_(std::move(commit)),
+      on_damage_(std::move(on_damage)) {}
 
 Task<Result<std::shared_ptr<SnapshotStream>>> Snapshots::open() {
   auto scratch = CO_TRY(co_await commit_());
@@ -41,10 +49,10 @@ Task<Result<std::shared_ptr<SnapshotStream>>> Snapshots::open() {
   auto reader = co_await async::run_on(
       world_.storage_lane,
       [path = path_, scratch = std::move(scratch)] { return SnapshotReader::open(path, scratch); });
-  if (!reader && reader.error() == ErrorCode::corrupt) db_.fail_fatally(reader.error());
+  if (!reader && reader.error() == ErrorCode::corrupt) on_damage_();
   if (!reader) co_return std::unexpected(reader.error());
   if (held_) co_return fail(ErrorCode::unavailable, "the state is being replaced");
-  auto stream = std::make_shared<SnapshotStream>(world_, db_, std::move(*reader));
+  auto stream = std::make_shared<SnapshotStream>(world_, std::move(*reader), on_damage_);
   streams_.push_back(stream);
   co_return stream;
 }

@@ -17,7 +17,7 @@ namespace tripod::etcd {
 
 class SnapshotStream {
  public:
-  SnapshotStream(os::World world, const StateDb& db, SnapshotReader reader);
+  SnapshotStream(os::World world, SnapshotReader reader, std::function<void()> on_damage);
 
   /// The whole stream (state_snapshot.h).
   std::uint64_t size_bytes() const { return size_bytes_; }
@@ -39,7 +39,7 @@ class SnapshotStream {
   async::Oneshot<void> begin_read(std::size_t bytes_max);
 
   os::World world_;
-  const StateDb& db_;
+  std::function<void()> on_damage_;
   std::shared_ptr<std::optional<SnapshotReader>> reader_;
   std::optional<Result<Bytes>> next_;  // the lane's until begin_read() is done
   SnapshotFacts facts_;
@@ -52,7 +52,9 @@ class Snapshots {
 
   /// Makes what was applied part of the file; the WAL it may be in.
   using Commit = std::function<Task<Result<std::shared_ptr<sqlite::ScratchWal>>>()>;
-  Snapshots(const os::World& world, const StateDb& db, std::string path, Commit commit);
+  /// `on_damage` is called when a read fails with `corrupt`.
+  Snapshots(const os::World& world, std::string path, Commit commit,
+            std::function<void()> on_damage);
 
   /// Of the state as it is now. `exhausted` when too many are read already, `unavailable` between
   /// hold() and release().
@@ -64,9 +66,9 @@ class Snapshots {
 
  private:
   os::World world_;
-  const StateDb& db_;
   std::string path_;
   Commit commit_;
+  std::function<void()> on_damage_;
   std::vector<std::shared_ptr<SnapshotStream>> open_streams();
 
   bool held_ = false;

@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/etcd/api/wire.h"
 #include "platform/async/sync.h"
 
 namespace tripod::etcd {
@@ -9,6 +10,14 @@ namespace {
 
 constexpr Duration hash_patience = std::chrono::seconds(30);
 constexpr Duration connect_patience = std::chrono::seconds(3);
+constexpr std::uint32_t is_copy_field = 100;
+
+bool says_copy(BytesView answer) {
+  wire::Reader reader(answer);
+  for (wire::Field field; reader.next(field);)
+    if (field.number == is_copy_field) return field.value != 0;
+  return false;
+}
 
 }  // namespace
 
@@ -27,16 +36,29 @@ void Comparison::start() {
   if (ground_.options.corrupt_check_time > Duration{}) ground_.scope.spawn(check_periodically());
 }
 
+Task<bool> Comparison::is_copy() {
+  return async::run_on(ground_.world.storage_lane,
+                       [this] { return ground_.marks().has(RepairMark::confirm_copy); });
+}
+
+/// The mark is set before a snapshot replaces the state, so it is read after the hash.
+Task<grpc::Reply<PeerHash>> Comparison::own_hash(Revision revision) {
+  const KeySpaceHash hash = CO_TRY(co_await upkeep_.hash(revision));
+  const Revision newest = ground_.store->space().revision();
+  co_return PeerHash{ground_.self(), hash, newest, co_await is_copy()};
+}
+
 Task<grpc::Reply<Bytes>> Comparison::answer(Bytes request) {
   auto question = decode<HashKVRequest>(request);
   if (!question) co_return grpc::reject(grpc::StatusCode::internal, question.error().message);
-  auto hash = co_await upkeep_.hash(question->revision);
-  if (!hash) co_return std::unexpected(std::move(hash.error()));
-  HashKVResponse response{.hash = hash->hash,
-                          .compact_revision = hash->compact_revision,
-                          .hash_revision = hash->revision};
-  response.header.revision = ground_.store->space().revision();
-  co_return encode(response);
+  const PeerHash own = CO_TRY(co_await own_hash(question->revision));
+  HashKVResponse response{.hash = own.hash.hash,
+                          .compact_revision = own.hash.compact_revision,
+                          .hash_revision = own.hash.revision};
+  response.header.revision = own.revision;
+  Bytes answer = encode(response);
+  if (own.is_copy) wire::append_number(answer, is_copy_field, 1);
+  co_return answer;
 }
 
 Task<void> Comparison::ask(MemberId peer, Revision revision, std::vector<PeerHash>* answers) {
@@ -45,8 +67,7 @@ Task<void> Comparison::ask(MemberId peer, Revision revision, std::vector<PeerHas
   const grpc::Reply<Bytes> reply =
       told ? std::move(*told) : grpc::reject(grpc::StatusCode::unavailable, "no answer");
   if (!reply && reply.error().code == grpc::StatusCode::data_loss) {
-    ground_.log.error("a member's data are damaged, it stops",
-                      LogField("member", std::format("{:x}", peer)),
+    ground_.log.error("a member's data are damaged", LogField("member", std::format("{:x}", peer)),
                       LogField("why", reply.error().message));
     co_return;
   }
@@ -62,7 +83,8 @@ Task<void> Comparison::ask(MemberId peer, Revision revision, std::vector<PeerHas
   }
   answers->push_back({peer,
                       {response->hash, response->compact_revision, response->hash_revision},
-                      response->header.revision});
+                      response->header.revision,
+                      says_copy(*reply)});
 }
 
 Task<std::vector<PeerHash>> Comparison::ask_all(Revision revision) {
@@ -110,14 +132,16 @@ Task<Result<Agreement>> Comparison::with_majority() {
   const auto& members = ground_.store->members().all();
   Revision revision = 0;
   for (;;) {
-    const auto own = co_await upkeep_.hash(revision, Upkeep::OnDamage::report);
+    const auto own = co_await upkeep_.hash_rows(revision);
     if (!own && own.error().code == grpc::StatusCode::data_loss)
       co_return fail(ErrorCode::corrupt, own.error().message);
     if (!own || !co_await async::sleep_for(ground_.world.clock, ground_.options.election_timeout))
       co_return Agreement::unknown;
     const std::vector<PeerHash> peers = co_await ask_all(own->revision);
-    const Agreement found = agreement_of(*own, peers, members.size());
-    if (found == Agreement::agrees || found == Agreement::outvoted || revision != 0)
+    const bool is_own_copy = co_await is_copy();
+    const Agreement found =
+        agreement_of({.hash = *own, .is_copy = is_own_copy}, peers, members.size());
+    if (found == Agreement::confirmed || found == Agreement::outvoted || revision != 0)
       co_return found;
     // Some are behind, or this member has applied something twice and is always ahead.
     revision = ground_.store->space().revision();
@@ -133,6 +157,8 @@ Task<Result<>> Comparison::with_others() {
                                           transport_.wait_for_all());
   if (!met && met.error() != ErrorCode::timeout) co_return met;
   auto own = co_await upkeep_.hash(0);
+  if (!own && own.error().code == grpc::StatusCode::data_loss)
+    ground_.mark(RepairMark::check_state, own.error().message);
   if (!own) co_return fail(ErrorCode::unavailable, own.error().message);
   const std::vector<PeerHash> peers = co_await ask_all(own->revision);
   const std::vector<MemberId> different = find_different(*own, peers);

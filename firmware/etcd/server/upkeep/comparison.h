@@ -1,7 +1,8 @@
 #pragma once
 // Whether the members hold the same data: the leader's periodic check, which raises the CORRUPT
 // alarm, and the check of a member that starts (corruption.h decides). The question is a
-// HashKVRequest, the answer a HashKVResponse whose header has the revision of who answered.
+// HashKVRequest, the answer a HashKVResponse whose header has the revision of who answered, and
+// whose field 100 is 1 if that member's state is an unconfirmed copy.
 //
 // Lives on the loop thread.
 
@@ -22,8 +23,11 @@ class Comparison {
   Task<Result<>> with_others();
   /// For the scrub. It reads all rows of this member, and fails with `corrupt` if one is damaged.
   Task<Result<Agreement>> with_majority();
+  /// This member's hash, as another one gets it.
+  Task<grpc::Reply<PeerHash>> own_hash(Revision revision);
 
  private:
+  Task<bool> is_copy();
   Task<grpc::Reply<Bytes>> answer(Bytes request);
   Task<void> ask(MemberId peer, Revision revision, std::vector<PeerHash>* answers);
   Task<std::vector<PeerHash>> ask_all(Revision revision);

@@ -14,7 +14,6 @@ namespace {
 
 constexpr std::size_t hash_rows_per_slice = 500;
 constexpr Duration hash_pause = Milliseconds(1);
-constexpr Duration farewell = std::chrono::seconds(1);
 
 /// What one member alone knows, or may be further with than another.
 bool is_own_fact(std::string_view name) {
@@ -42,31 +41,28 @@ std::optional<Version> parse_version(std::string_view text) {
 
 }  // namespace
 
-Task<grpc::Reply<KeySpaceHash>> Upkeep::hash(Revision revision, OnDamage on_damage) {
+Task<grpc::Reply<KeySpaceHash>> Upkeep::hash(Revision revision) {
+  grpc::Reply<KeySpaceHash> hash;
+  if (const auto checked = co_await pages_.check({}); checked) {
+    hash = co_await hash_rows(revision);
+  } else if (checked.error() == ErrorCode::corrupt) {
+    hash = grpc::reject(grpc::StatusCode::data_loss, checked.error().message);
+  } else {
+    hash = std::unexpected(grpc::Status::from_error(checked.error()));
+  }
+  if (!hash && hash.error().code == grpc::StatusCode::data_loss) ground_.on_damaged_read();
+  co_return hash;
+}
+
+Task<grpc::Reply<KeySpaceHash>> Upkeep::hash_rows(Revision revision) {
   auto hasher = CO_TRY(KeySpaceHasher::begin(ground_.store->space(), revision));
   for (;;) {
     if (ground_.stopping) co_return reject(outcome::stopped);
-    auto done = hasher.step(hash_rows_per_slice);
-    if (!done) {
-      if (done.error().code == grpc::StatusCode::data_loss && on_damage == OnDamage::stop)
-        stop_damaged(done.error().message);
-      co_return std::unexpected(std::move(done.error()));
-    }
-    if (*done) co_return hasher.value();
+    if (CO_TRY(hasher.step(hash_rows_per_slice))) co_return hasher.value();
     if (auto slept = co_await async::sleep_for(ground_.world.clock, hash_pause); !slept) {
       co_return std::unexpected(grpc::Status::from_error(slept.error()));
     }
   }
-}
-
-/// Whoever compares is told first, and so knows which member is wrong.
-void Upkeep::stop_damaged(std::string why) {
-  if (end_timer_) return;
-  ground_.log.error("stopping, for the data of this member are damaged", LogField("why", why));
-  end_timer_ = ground_.world.clock.call_at(
-      ground_.world.clock.now() + farewell, [this, why = std::move(why)] {
-        ground_.store->db().fail_fatally({ErrorCode::corrupt, why});
-      });
 }
 
 Task<grpc::Reply<HashKVResponse>> Upkeep::hash_kv(HashKVRequest request) {

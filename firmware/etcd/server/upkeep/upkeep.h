@@ -6,21 +6,22 @@
 
 #include "firmware/etcd/server/consensus/consensus.h"
 #include "firmware/etcd/server/upkeep/housekeeper.h"
+#include "firmware/etcd/server/upkeep/state_pages.h"
 
 namespace tripod::etcd {
 
 class Upkeep {
  public:
-  Upkeep(Ground& ground, Consensus& consensus, Housekeeper& housekeeper)
-      : ground_(ground), consensus_(consensus), housekeeper_(housekeeper) {}
+  Upkeep(Ground& ground, Consensus& consensus, Housekeeper& housekeeper, StatePages& pages)
+      : ground_(ground), consensus_(consensus), housekeeper_(housekeeper), pages_(pages) {}
 
   /// Compacts by itself from now on, if the options say so.
   void start();
-  void stop() { end_timer_.reset(); }
 
-  /// A damaged row is `data_loss`. With `stop`, it also ends the process a moment later.
-  enum class OnDamage : std::uint8_t { stop, report };
-  Task<grpc::Reply<KeySpaceHash>> hash(Revision revision, OnDamage on_damage = OnDamage::stop);
+  /// Damage is `data_loss`. The member serves on, and the scrub is told.
+  Task<grpc::Reply<KeySpaceHash>> hash(Revision revision);
+  /// For the scrub, which has just checked the pages.
+  Task<grpc::Reply<KeySpaceHash>> hash_rows(Revision revision);
   Task<grpc::Reply<HashKVResponse>> hash_kv(HashKVRequest request);
   /// Of the whole replicated state, leases, users and alarms too.
   Task<grpc::Reply<HashResponse>> hash_state();
@@ -33,12 +34,11 @@ class Upkeep {
   Task<void> compact_by_itself();
   /// `version` is the target, as "3.5.0".
   Task<grpc::Reply<void>> check_downgrade(DowngradeAction action, std::string version);
-  void stop_damaged(std::string why);
 
   Ground& ground_;
   Consensus& consensus_;
   Housekeeper& housekeeper_;
-  std::unique_ptr<os::Operation> end_timer_;  // once damage was found
+  StatePages& pages_;
 };
 
 }  // namespace tripod::etcd

@@ -95,7 +95,8 @@ class Healing : public testing::Test {
     const auto file = disk_.find(path);
     if (!file) return fail(ErrorCode::not_found, path);
     const std::size_t inode = inodes_.try_emplace(file, inodes_.size()).first->second;
-    return boards::FileFacts{std::to_string(inode), file->content().size(), 0600, path};
+    return boards::FileFacts{std::to_string(inode), file->content().size(), 0600, path,
+                             path.starts_with("/media/") ? 2U : 1U};
   }
   Result<std::unique_ptr<os::UncachedFile>> open(const std::string& path) {
     ++opened_;
@@ -123,10 +124,9 @@ class Healing : public testing::Test {
                    return change();
                  },
                  "/boot/pki"};
-  FileHealer healer_{world_,
-                     layout_,
-                     {[this](const std::string& path) { return describe(path); },
-                      [this](const std::string& path) { return open(path); }}};
+  FileAccess access_{[this](const std::string& path) { return describe(path); },
+                     [this](const std::string& path) { return open(path); }};
+  FileHealer healer_{world_, layout_, access_};
 };
 
 TEST_F(Healing, an_idle_scrub_writes_nothing_and_a_poll_reads_nothing) {
@@ -213,6 +213,41 @@ TEST_F(Healing, a_reset_by_an_older_release_brings_nothing_back) {
   EXPECT_EQ(read(key_path), "none");
   EXPECT_FALSE(decode_copies(read(copies_path)).intact.contains(key_path));
   EXPECT_EQ(kept_files(), 0U);
+}
+
+TEST_F(Healing, a_lost_file_comes_back_at_a_start_while_the_settings_name_it) {
+  const Bytes whole = read(key_path);
+  disk_.remove(key_path);
+  for (int polls = 0; polls < 2; ++polls) EXPECT_TRUE(check(CheckReason::poll).healed.empty());
+  EXPECT_TRUE(damage().has_open_incident());
+  EXPECT_EQ(check().healed, std::vector<std::string>{key_path});
+  EXPECT_EQ(read(key_path), whole);
+  EXPECT_FALSE(damage().has_open_incident());
+}
+
+TEST_F(Healing, a_key_that_is_gone_after_a_boot_is_kept_for_a_while_and_a_removed_one_is_not) {
+  const Bytes lost = issue().key_pem;
+  write("/data/pki/lost.key", lost);
+  write("/data/pki/removed.key", issue().key_pem);
+  check();
+  disk_.remove("/data/pki/removed.key");
+  check(CheckReason::poll);
+  disk_.remove("/data/pki/lost.key");
+  FileHealer next{world_, layout_, access_};
+  next.check(CheckReason::poll, now_);
+  const std::string folder = layout_.state(damaged_files_name);
+  ASSERT_EQ(kept_files(), 1U);
+  EXPECT_EQ(read(folder + "/" + world_.storage.list(folder)->front()), lost);
+  EXPECT_EQ(read("/data/pki/lost.key"), "none");
+}
+
+TEST_F(Healing, a_key_on_another_medium_is_not_copied_beside_the_data) {
+  const Bytes key = issue().key_pem;
+  for (const std::string folder : {"/etc", "/media"}) {
+    write(folder + "/worker.key", key);
+    ASSERT_TRUE(keeps(ini_path, settings_with(key_path, folder + "/worker.key")));
+    EXPECT_EQ(read(copies_path).contains(to_base64(key)), folder == "/etc");
+  }
 }
 
 TEST_F(Healing, a_scrub_waits_for_a_file_that_is_being_written) {
