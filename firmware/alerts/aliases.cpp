@@ -12,7 +12,7 @@ using health::Problem;
 using health::Problems;
 
 bool is_voter(const BoardFacts& board) {
-  return !board.is_worker() && !board.is_removed;
+  return protocol::votes(board.role) && !board.is_removed;
 }
 
 bool is_of(const AlertRecord& alert, CheckId id) {
@@ -87,7 +87,7 @@ bool may_be_alias_in(const Records& alerts, const AlertRecord& alert) {
 Problems aliases_of(const ClusterFacts& facts, const Problems& problems, const Records& sent) {
   Problems aliases;
   for (const BoardFacts& board : facts.boards) {
-    if (board.is_worker()) continue;
+    if (!protocol::votes(board.role)) continue;
     // A board that heals its etcd data is no member for a while.
     add_data_damaged(problems, sent, board, aliases);
     if (board.is_removed) continue;

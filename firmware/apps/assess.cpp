@@ -25,7 +25,9 @@ void add_failures(const Scenario& scenario, const Workload& workload, App& app) 
       has_only_board_addresses(scenario.model.services, workload))
     findings.emplace_back(Cause::board_address);
   for (const Finding& finding : findings) {
-    if (finding.cause != Cause::none) app.failures.push_back(finding.describe(scenario.board));
+    if (finding.cause != Cause::none)
+      app.failures.push_back(
+          finding.describe(scenario.board, !scenario.model.snapshot.facts.is_external()));
   }
 }
 

@@ -188,7 +188,7 @@ void Finding::raise_to(const Finding& other) {
   if (is_better_than(other)) *this = other;
 }
 
-Failure Finding::describe(std::string board) const {
+Failure Finding::describe(std::string board, bool has_replication) const {
   const Wording& wording = wordings[std::to_underlying(cause)];
   Failure failure{
       .board = std::move(board),
@@ -199,6 +199,15 @@ Failure Finding::describe(std::string board) const {
       .advice = std::string(wording.advice),
       .claim = cause == Cause::local_path || cause == Cause::sole_copy ? subject : "",
       .delay_s = delay_s};
+  constexpr Cause mended_by_replication[] = {Cause::unlocated_data, Cause::host_files,
+                                             Cause::local_path, Cause::worker_data,
+                                             Cause::host_data};
+  if (!has_replication && std::ranges::contains(mended_by_replication, cause)) {
+    failure.advice = failure.remedy =
+        "Keep these files on a NAS, or rely on backups. Replicated volumes need the stacked "
+        "topology.";
+    failure.claim.clear();
+  }
   if (is_stranded) {
     failure.reason +=
         " Its pod starts on another board without it, and does not come back by itself.";

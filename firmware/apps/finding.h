@@ -66,7 +66,8 @@ struct Finding {
   /// Becomes `other` if that is worse.
   void raise_to(const Finding& other);
   bool is_better_than(const Finding& other) const;
-  Failure describe(std::string board) const;
+  /// `has_replication`: the cluster's topology allows replicated volumes.
+  Failure describe(std::string board, bool has_replication = true) const;
 
   Cause cause;
   Verdict verdict;

@@ -1,6 +1,7 @@
 tripod_library(backup COLD
   SOURCES
     backup.cpp
+    capture_cluster.cpp
     backup_file.cpp
     job.cpp
     lease.cpp

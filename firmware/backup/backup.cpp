@@ -4,83 +4,20 @@
 
 #include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/admin/boards/jobs.h"
+#include "firmware/backup/capture_cluster.h"
 #include "firmware/backup/commands.h"
 #include "firmware/backup/stores/stores.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/volumes/inventory.h"
-#include "firmware/etcd/remote/remote_client.h"
 #include "firmware/health/diagnose.h"
-#include "firmware/management/identity.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
-#include "platform/http/gzip.h"
-#include "platform/tls/stream.h"
 
 namespace tripod::operations {
 namespace {
 
 constexpr Duration volume_list_retry_timeout = std::chrono::seconds(4);
 constexpr Duration busy_retry_delay = std::chrono::seconds(10);
-
-Task<Result<Bytes>> fetch_snapshot(os::World world, const Profile* profile,
-                                   const Authorities* authorities) {
-  const node::Config config = CO_TRY(profile->config());
-  const auto server =
-      CO_TRY(node::parse_endpoint(config.etcd.options.advertise_client_urls.front()));
-  const auto pair =
-      CO_TRY(issue(world, authorities->etcd, {.common_name = "root", .client = true}));
-  const auto context = CO_TRY(node::calling_context(world, authorities->etcd.pair().certificate_pem,
-                                                    pair.certificate_pem, pair.key_pem));
-  etcd::RemoteOptions options;
-  options.endpoints.push_back({server.host, server.port, server.tls});
-  options.tls = [world, context](std::unique_ptr<os::Stream> lower, std::string host) {
-    return tls::connect(world, context, std::move(lower), std::move(host));
-  };
-  etcd::RemoteClient client(world, std::move(options));
-  http::GzipWriter writer;
-  Bytes packed;
-  const auto read = co_await client.snapshot([&](BytesView piece) {
-    writer.write(piece, packed);
-    return Result<>();
-  });
-  co_await client.stop();
-  if (!read) co_return wrap("snapshot of " + config.name, read.error());
-  writer.finish(packed);
-  co_return packed;
-}
-
-Task<Result<Backup>> capture_cluster(Context* context, const Cluster* cluster) {
-  const auto source = std::ranges::max_element(cluster->boards, {}, [](const Board& board) {
-    return std::tuple(!board.is_worker(), board.status.settings_problem.empty(), board.leads(),
-                      board.is_ready(), board.member().applied_index);
-  });
-  if (source == cluster->boards.end() || !source->status.etcd)
-    co_return refuse({.remedies = {remedy::show_status()}},
-                     "no board has an etcd member that runs");
-  if (!cluster->has_quorum())
-    context->warn("without a quorum, the backup may lack the last writes");
-  const Authorities authorities = CO_TRY(co_await find_authorities(context, cluster));
-  const Profile model = CO_TRY(co_await fetch_profile(context, *source));
-  Site site{.virtual_ip = cluster->virtual_ip, .server = context->admin.server};
-  std::vector<Member> members = cluster->members;
-  std::ranges::sort(members, {}, &Member::name);
-  for (const Member& member : members) {
-    if (member.learner) continue;
-    Result<Profile> profile = Profile();
-    if (const auto board = cluster->find(member.address))
-      profile = co_await fetch_profile(context, *board);
-    if (!profile || !management::identity_in(*profile)) {
-      context->warn(std::format("{} is down or has invalid settings; derived from those of {}",
-                                member.name, source->name));
-      profile = derive_profile(*context, model, member, authorities);
-    }
-    site.profiles.push_back(CO_TRY(profile));
-  }
-  context->progress(source->name + ": taking a snapshot");
-  const WallTime time = context->world.clock.wall_now();
-  Bytes snapshot = CO_TRY(co_await fetch_snapshot(context->world, &model, &authorities));
-  co_return Backup{time, std::move(site), authorities, std::move(snapshot)};
-}
 
 Task<Result<Volumes>> volumes_to_save(Context* context, const Cluster* cluster) {
   if (!cluster->has_quorum()) {

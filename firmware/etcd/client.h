@@ -60,11 +60,23 @@ class Client {
   /// The member behind this client follows a leader whose last heartbeat came in time, or leads a
   /// majority that answered it. Asks nobody. False where that is not known.
   virtual bool hears_leader() const { return false; }
+  /// Watches have heard of no leader for a while, so they may be missing changes. Asks nobody.
+  virtual bool has_lost_leader() const { return false; }
   /// TxnRequest::delay_max has an effect now: the cluster is fast, and has had no recent election.
   virtual bool defers_writes() const { return false; }
   /// `observer` outlives the watch.
   [[nodiscard]] virtual std::unique_ptr<Watch> watch(WatchCreateRequest request,
                                                      WatchObserver& observer) = 0;
+};
+
+/// etcd's service Cluster, for the board that adds and removes other boards.
+class ClusterClient {
+ public:
+  virtual ~ClusterClient() = default;
+
+  virtual Task<Reply<MemberListResponse>> member_list(MemberListRequest request) = 0;
+  virtual Task<Reply<MemberAddResponse>> member_add(MemberAddRequest request) = 0;
+  virtual Task<Reply<MemberRemoveResponse>> member_remove(MemberRemoveRequest request) = 0;
 };
 
 }  // namespace tripod::etcd

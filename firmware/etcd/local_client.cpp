@@ -70,6 +70,20 @@ Task<Reply<StatusResponse>> LocalClient::status() {
 Task<Reply<Revision>> LocalClient::read_revision() {
   return member_.read_revision();
 }
+Task<Reply<MemberListResponse>> LocalClient::member_list(MemberListRequest request) {
+  return member_.member_list(request, Credentials::board());
+}
+Task<Reply<MemberAddResponse>> LocalClient::member_add(MemberAddRequest request) {
+  return member_.member_add(std::move(request), Credentials::board());
+}
+Task<Reply<MemberRemoveResponse>> LocalClient::member_remove(MemberRemoveRequest request) {
+  return member_.member_remove(request, Credentials::board());
+}
+
+/// After the same time, etcd ends the watches that require a leader.
+bool LocalClient::has_lost_leader() const {
+  return member_.without_leader().value_or(Duration()) >= 3 * member_.options().election_timeout;
+}
 
 std::unique_ptr<Watch> LocalClient::watch(WatchCreateRequest request, WatchObserver& observer) {
   return std::make_unique<LocalWatch>(member_, request, observer);

@@ -8,7 +8,7 @@
 
 namespace tripod::etcd {
 
-class LocalClient final : public Client {
+class LocalClient final : public Client, public ClusterClient {
  public:
   explicit LocalClient(Member& member) : member_(member) {}
 
@@ -22,7 +22,11 @@ class LocalClient final : public Client {
   Task<Reply<LeaseKeepAliveResponse>> lease_keep_alive(LeaseKeepAliveRequest request) override;
   Task<Reply<StatusResponse>> status() override;
   Task<Reply<Revision>> read_revision() override;
+  Task<Reply<MemberListResponse>> member_list(MemberListRequest request) override;
+  Task<Reply<MemberAddResponse>> member_add(MemberAddRequest request) override;
+  Task<Reply<MemberRemoveResponse>> member_remove(MemberRemoveRequest request) override;
   bool hears_leader() const override { return member_.hears_leader(); }
+  bool has_lost_leader() const override;
   bool defers_writes() const override { return member_.defers_writes(); }
   std::unique_ptr<Watch> watch(WatchCreateRequest request, WatchObserver& observer) override;
 

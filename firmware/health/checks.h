@@ -12,6 +12,8 @@ enum class CheckId : std::uint8_t {
   no_quorum,
   two_members,
   only_witness_left,
+  etcd_endpoint_down,
+  etcd_servers_outdated,
   builds_differ,
   build_old,
   update_available,

@@ -9,6 +9,7 @@ namespace tripod::health {
 Problems diagnose(const ClusterFacts& facts, WallTime now) {
   Problems found;
   check_cluster(facts, found);
+  check_external_etcd(facts, found);
   for (const BoardFacts& board : facts.boards) {
     check_server(facts, board, now, found);
     // A board that heals its etcd data is no member for a while.
@@ -29,7 +30,7 @@ Problems diagnose(const ClusterFacts& facts, WallTime now) {
 
 bool is_observable(const ClusterFacts& facts, const Check& check, const Subject& subject) {
   const BoardFacts* board = facts.find(subject.name);
-  const bool has_leader = std::ranges::any_of(facts.boards, &BoardFacts::leads);
+  const bool has_leader = facts.leader_view() != nullptr;
   // Only the leader is sure that a board has left the cluster.
   if (!subject.name.empty() && board == nullptr && !has_leader) return false;
   switch (check.needs) {

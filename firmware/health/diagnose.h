@@ -20,4 +20,8 @@ std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved)
 /// Whether it keeps the new CAs of a rotation that began in the console.
 bool has_next_authority(const BoardFacts& board);
 
+/// The value that [apiserver] etcd-servers of this board should have, if it lacks a member or has
+/// an endpoint that is none. Empty otherwise, and if the members are no boards.
+std::string updated_etcd_servers(const ClusterFacts& facts, const BoardFacts& board);
+
 }  // namespace tripod::health

@@ -20,6 +20,29 @@ protocol::BackupRecord newest_record(const ClusterFacts& facts, WallTime now, Re
 
 }  // namespace
 
+const protocol::MemberReport* ClusterFacts::leader_view() const {
+  const auto reached = [](const protocol::MemberReport& view) {
+    return std::ranges::count(view.members, true, &protocol::PeerReport::connected);
+  };
+  const protocol::MemberReport* best = nullptr;
+  for (const BoardFacts& board : boards) {
+    if (board.leads()) return &*board.status.etcd;
+    const auto& view = board.status.external_etcd;
+    if (view && view->has_leader && (best == nullptr || reached(*view) > reached(*best)))
+      best = &*view;
+  }
+  return has_foreign_etcd() ? best : nullptr;
+}
+
+const BoardFacts* ClusterFacts::leading_server() const {
+  const BoardFacts* found = nullptr;
+  for (const BoardFacts& board : boards) {
+    if (board.leads() && protocol::has_api_server(board.role)) return &board;
+    if (found == nullptr && board.is_ready() && board.status.external_etcd) found = &board;
+  }
+  return found;
+}
+
 const protocol::ClaimListing* ClusterFacts::claims() const {
   for (const BoardFacts& board : boards) {
     if (board.status.server && board.status.server->claims) return &*board.status.server->claims;

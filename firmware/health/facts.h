@@ -53,6 +53,17 @@ struct ClusterFacts {
   /// Without it, a board looks, and clocks are compared with the median of all boards.
   std::optional<KubeconfigFacts> kubeconfig = {};
 
+  /// Whether the API servers are apart from etcd.
+  bool is_external() const {
+    return std::ranges::any_of(boards, protocol::is_of_external_topology, &BoardFacts::role);
+  }
+  /// Whether etcd's members are no boards of this cluster.
+  bool has_foreign_etcd() const { return voters.empty() && is_external(); }
+  /// The view of etcd's leader. Of a foreign etcd, that of the API server that reaches the most
+  /// members. Null without a leader.
+  const protocol::MemberReport* leader_view() const;
+  /// A board that serves the API and knows the virtual IP; the leader if it can. It may be null.
+  const BoardFacts* leading_server() const;
   /// Null if there is none of that name.
   const BoardFacts* find(std::string_view name) const {
     const auto found = std::ranges::find(boards, name, &BoardFacts::name);

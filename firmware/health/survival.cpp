@@ -14,6 +14,7 @@ using Sentence = std::optional<std::string>;
 /// What the cluster has to lose.
 struct Redundancy {
   const protocol::MemberReport* leader = nullptr;
+  std::string virtual_ip = {};
   std::size_t voters = 0;
   std::size_t working_voters = 0;
   std::vector<std::string> api_servers = {};
@@ -32,10 +33,16 @@ bool is_working(const ClusterFacts& facts, const std::string& name) {
 
 /// A vote counts if both the observer and the leader reach its board.
 void count_votes(const ClusterFacts& facts, Redundancy& found, std::string_view except = {}) {
+  for (const BoardFacts& board : facts.boards) {
+    if (board.role == protocol::BoardRole::apiserver && board.name != except && board.is_ready() &&
+        !board.is_removed)
+      found.api_servers.push_back(board.name);
+  }
   for (const protocol::PeerReport& peer : found.leader->members) {
     if (peer.learner) continue;
     ++found.voters;
-    if (peer.name == except) continue;
+    if (facts.has_foreign_etcd() && peer.connected) ++found.working_voters;
+    if (facts.has_foreign_etcd() || peer.name == except) continue;
     const BoardFacts* board = facts.find(peer.name);
     if (board == nullptr || !peer.connected || !is_working(facts, peer.name)) continue;
     ++found.working_voters;
@@ -87,8 +94,9 @@ Sentence find_outage(const Redundancy& found) {
 
 Sentence find_single_point_of_failure(const Redundancy& found) {
   if (found.voters == 1)
-    return std::format("The cluster would stop if {} failed: no other board votes.",
-                       found.api_servers.at(0));
+    return std::format(
+        "The cluster would stop if {} failed: no other board votes.",
+        std::ranges::find(found.leader->members, false, &protocol::PeerReport::learner)->name);
   if (found.voters == 2)
     return "The cluster would stop if either of its two voting boards failed: it needs a third.";
   if (2 * (found.working_voters - 1) <= found.voters)
@@ -98,7 +106,7 @@ Sentence find_single_point_of_failure(const Redundancy& found) {
   if (found.api_servers.size() == 1)
     return std::format("The cluster would stop if {} failed: no other board serves the API.",
                        found.api_servers[0]);
-  if (found.leader->virtual_ip.empty())
+  if (found.virtual_ip.empty())
     return "The cluster has no virtual IP, so it could not be reached if the board with its "
            "address failed.";
   const auto claims = claims_with_copies(found, 1);
@@ -144,20 +152,26 @@ std::vector<std::string> usable_copies(const ClusterFacts& facts, const protocol
 }
 
 bool has_control_plane_without(const ClusterFacts& facts, std::string_view board) {
-  const auto leader = std::ranges::find_if(facts.boards, &BoardFacts::leads);
-  if (!facts.has_quorum || leader == facts.boards.end()) return false;
-  Redundancy found{.leader = &*leader->status.etcd};
+  Redundancy found{.leader = facts.leader_view()};
+  if (!facts.has_quorum || found.leader == nullptr) return false;
   count_votes(facts, found, board);
   return !find_outage(found);
 }
 
 Survival assess_survival(const ClusterFacts& facts) {
   using enum Survival::Level;
+  if (!facts.has_quorum && facts.has_foreign_etcd())
+    return {error, "The cluster is down: its boards reach no etcd server that has a leader."};
   if (!facts.has_quorum) return {error, "The cluster is down: its boards have no leader."};
-  const auto leader = std::ranges::find_if(facts.boards, &BoardFacts::leads);
-  if (leader == facts.boards.end())
+  Redundancy found{.leader = facts.leader_view()};
+  if (found.leader == nullptr)
     return {warning, "The cluster may not survive another failure: its leader does not answer."};
-  Redundancy found{.leader = &*leader->status.etcd};
+  if (facts.has_foreign_etcd() && found.leader->endpoints.size() < found.leader->members.size())
+    return {warning,
+            "It is not known whether the cluster would survive a failure: apiserver.etcd-servers "
+            "lists only some of etcd's members."};
+  if (const BoardFacts* server = facts.leading_server())
+    found.virtual_ip = server->status.store()->virtual_ip;
   count_votes(facts, found);
   count_copies(facts, found);
   if (const Sentence outage = find_outage(found)) return {error, *outage};

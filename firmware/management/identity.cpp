@@ -46,7 +46,12 @@ std::optional<Identity> identity_in(const Profile& profile) {
   const auto config = profile.config();
   if (!config) return std::nullopt;
   const node::ApiserverSection& api = config->apiserver;
-  const node::TlsFiles& own = config->identity_files();
+  node::TlsFiles own = config->identity_files();
+  // Up to release 0.4.0, the settings of a board with only etcd could not name these files.
+  if (config->board_role() == node::BoardRole::etcd && own.certificate.empty()) {
+    const std::string stem = std::format("{}/pki/{}/apiserver", profile.data_dir, config->name);
+    own = {stem + ".crt", stem + ".key", profile.data_dir + "/pki/ca.crt"};
+  }
   Identity identity{.authority_pem = profile.text_of(own.authority),
                     .certificate_pem = profile.text_of(own.certificate),
                     .key_pem = profile.text_of(own.key)};

@@ -72,7 +72,7 @@ health::ClusterFacts facts_for_monitor(const Cluster& cluster) {
       board.absence = health::Absence::only_etcd;
   }
   // If members run and none of them can be asked, FactsMissing is true, and NoQuorum a guess.
-  const auto has_report = [](const Board& board) { return board.status.etcd.has_value(); };
+  const auto has_report = [](const Board& board) { return board.status.store() != nullptr; };
   const auto refuses = [](const Board& board) {
     return board.refuses_caller && !board.is_worker();
   };

@@ -78,7 +78,7 @@ NodeNetwork::NodeNetwork(http::Transport& api, http::Transport& node_api, os::Wo
       namespaces_(api_, world.entropy, log_, kube::resources::namespaces, {.documents_max = 1}),
       dns_(dns_options(options_),
            {services_.store(), slices_.store(), namespaces_.store(),
-            [this] { return is_synced_ && namespaces_.has_synced(); }},
+            [this] { return has_saved_view_ || (is_synced_ && namespaces_.has_synced()); }},
            world, machine.datagrams, metrics),
       node_api_(node_api, world.clock, {.user_agent = "tripod/load-balancer", .may_write = {}}),
       events_api_(node_api, world.clock, {.user_agent = "tripod/network", .may_write = {}}),
@@ -90,6 +90,8 @@ NodeNetwork::NodeNetwork(http::Transport& api, http::Transport& node_api, os::Wo
       local_names_({api_, events_, services_.store(), machine.names,
                     [this] { touch(&Pending::node_rules); }},
                    world),
+      view_(options_.view_file, {services_.store(), slices_.store(), namespaces_.store()}, world,
+            log_),
       policies_(api_, world.entropy, log_, [this] { touch(&Pending::policies); }),
       peers_(world.clock, machine.links, log_),
       health_checks_(world, options_.node_ips, log_),
@@ -135,6 +137,16 @@ void NodeNetwork::watch() {
       if (slice) touch_service(service_key_of(*slice));
   });
   service_ranges_.store().add_handler([this](const kube::Change&) { touch(&Pending::routes); });
+}
+
+/// The kernel still has the rules of the process that saved it.
+void NodeNetwork::load_view() {
+  std::optional<SavedView::Header> saved = view_.load();
+  if (!saved) return;
+  has_saved_view_ = true;
+  dns_.set_clients(std::move(saved->dns_clients));
+  if (options_.dns) dns_.listen_at(std::move(saved->dns_addresses), saved->dns_port);
+  if (saved->may_hold_addresses) address_holder_.resume();
 }
 
 void NodeNetwork::set_virtual_ips(std::vector<std::string> addresses) {
@@ -455,7 +467,7 @@ void NodeNetwork::sync_dns(const NodeRulesInput& node, Tables::Update& update) {
     if (const auto ip = kube::parse_ip(network.address.substr(0, network.address.find('/'))))
       clients.push_back(*ip);
   }
-  dns_.set_clients(std::move(clients));
+  dns_.set_clients(clients);
   std::vector<std::string> addresses;
   // A pod's hostPort 53 takes that port on all addresses of the node, except for these.
   std::vector<Frontend>& kept = update.frontends["dns"];
@@ -471,7 +483,10 @@ void NodeNetwork::sync_dns(const NodeRulesInput& node, Tables::Update& update) {
   const bool has_gateways = std::ranges::all_of(node.own_ranges, [this](const kube::Cidr& range) {
     return std::ranges::contains(routing_.gateways, range_text(gateway_of(range)));
   });
-  if (has_gateways) dns_.listen_at(std::move(addresses), dns_listen_port());
+  if (!has_gateways) return;
+  if (!options_.dns || namespaces_.has_synced())
+    view_.set_header({addresses, dns_listen_port(), clients, address_holder_.may_hold()});
+  dns_.listen_at(std::move(addresses), dns_listen_port());
 }
 
 /// As at a gateway, port 53 is translated and not bound.
@@ -587,6 +602,8 @@ Task<void> NodeNetwork::keep_kernel() {
 
 Task<void> NodeNetwork::run() {
   async::ChildScope scope(co_await async::current_scope());
+  load_view();
+  scope.spawn(view_.run());
   for (kube::Informer* informer : {&nodes_, &services_, &slices_}) scope.spawn(informer->run());
   if (options_.services) scope.spawn(service_ranges_.run());
   if (options_.policies) scope.spawn(policies_.run());

@@ -17,6 +17,7 @@
 #include "firmware/network/pods/addresses.h"
 #include "firmware/network/pods/cni.h"
 #include "firmware/network/policies/policy_sources.h"
+#include "firmware/network/saved_view.h"
 #include "firmware/network/services/health_checks.h"
 #include "firmware/network/tables.h"
 
@@ -69,6 +70,7 @@ class NodeNetwork final : public PodNetwork {
   };
 
   void watch();
+  void load_view();
   void on_node(const kube::Change& change);
   void on_peer(const std::string& node);
   void touch(bool Pending::* what);
@@ -117,6 +119,7 @@ class NodeNetwork final : public PodNetwork {
   kube::EventRecorder events_;
   AddressHolder address_holder_;
   LocalNames local_names_;
+  SavedView view_;
   PolicySources policies_;
   Peers peers_;
   HealthChecks health_checks_;
@@ -141,6 +144,7 @@ class NodeNetwork final : public PodNetwork {
   bool may_set_ports_ = true;  // see filter::SetPort
   bool by_plugins_ = false;    // CNI has taken over
   bool is_synced_ = false;
+  bool has_saved_view_ = false;  // the stores began with it
   Pending pending_;
   async::Signal resumed_;
   async::Signal changed_;

@@ -28,7 +28,8 @@ struct Options {
   Tunnel tunnel = Tunnel::automatic;
   std::string cni_conf_dir = "/etc/cni/net.d";
   std::vector<std::string> cni_bin_dir = {"/opt/cni/bin", "/usr/lib/cni"};
-  std::string folder;  // on the disk, for what CNI plugins have said
+  std::string folder;          // on the disk, for what CNI plugins have said
+  std::string view_file = {};  // in memory (saved_view.h); empty: there is none
   std::string cluster_domain = "cluster.local";
   std::string resolv_conf = "/etc/resolv.conf";
   std::uint16_t kubelet_port = 10250;

@@ -216,6 +216,8 @@ Result<Credentials> load_credentials(const Config& config, os::World world) {
   if (problems.any()) return problems.error();
   TRY(add_health_check(credentials, loader, config.own_files, world));
   if (config.is_worker()) TRY(add_worker_contexts(credentials, loader, config.kubelet.files));
+  if (const TlsFiles& files = config.management_files; !files.certificate.empty())
+    credentials.worker_server = TRY(loader.open(server, files, required, {"h2", "http/1.1"}));
   return credentials;
 }
 

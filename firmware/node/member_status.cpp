@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/etcd/local_client.h"
 #include "firmware/etcd/server/upkeep/space_recovery.h"
 #include "firmware/node/provisioning/board_records.h"
 #include "firmware/protocol/data_position.h"
@@ -38,11 +39,22 @@ std::optional<protocol::AlarmReport> alarm_details(const etcd::Member& member) {
 
 }  // namespace
 
+protocol::PeerReport report_peer(const etcd::MemberInfo& member, bool is_connected) {
+  return {.id = std::format("{:x}", member.id),
+          .name = member.name,
+          .peer_url = member.peer_urls.empty() ? "" : member.peer_urls[0],
+          .client_url = member.client_urls.empty() ? "" : member.client_urls[0],
+          .learner = member.is_learner,
+          .started = !member.client_urls.empty(),
+          .connected = is_connected};
+}
+
 Task<json::Value> member_status(etcd::Member* member, const Config* config, json::Value volumes) {
   if (member == nullptr) co_return nullptr;
   const auto listed = co_await member->member_list({}, etcd::Credentials::board());
   if (!listed) co_return nullptr;
-  auto records = co_await read_board_records(member, RecordRead::serializable);
+  etcd::LocalClient store(*member);
+  auto records = co_await read_board_records(&store, RecordRead::serializable);
   const std::vector<etcd::Member::Neighbour> peers = member->neighbours();
   const metrics::Histogram& syncs =
       member->metrics().histogram("etcd_disk_wal_fsync_duration_seconds", "", {});
@@ -62,12 +74,7 @@ Task<json::Value> member_status(etcd::Member* member, const Config* config, json
   if (records) report.records = std::move(*records);
   for (const etcd::MemberInfo& each : listed->members) {
     const auto peer = std::ranges::find(peers, each.id, &etcd::Member::Neighbour::id);
-    report.members.push_back({.id = std::format("{:x}", each.id),
-                              .name = each.name,
-                              .peer_url = each.peer_urls.empty() ? "" : each.peer_urls[0],
-                              .learner = each.is_learner,
-                              .started = !each.client_urls.empty(),
-                              .connected = peer == peers.end() || peer->connected});
+    report.members.push_back(report_peer(each, peer == peers.end() || peer->connected));
   }
   const protocol::DataPosition position{
       .term = member->last_term(), .index = member->last_index(), .revision = member->revision()};

@@ -4,9 +4,12 @@
 
 #include "firmware/etcd/member.h"
 #include "firmware/node/config/config.h"
+#include "firmware/protocol/member_report.h"
 #include "platform/json/json.h"
 
 namespace tripod::node {
+
+protocol::PeerReport report_peer(const etcd::MemberInfo& member, bool is_connected);
 
 /// Needs no quorum. Null without a member.
 Task<json::Value> member_status(etcd::Member* member, const Config* config, json::Value volumes);

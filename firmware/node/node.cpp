@@ -17,6 +17,7 @@
 #include "firmware/node/credentials.h"
 #include "firmware/node/damage/damage_recorder.h"
 #include "firmware/node/etcd_prefix.h"
+#include "firmware/node/external_etcd.h"
 #include "firmware/node/failover.h"
 #include "firmware/node/health/standalone_monitor.h"
 #include "firmware/node/local_http.h"
@@ -127,6 +128,7 @@ struct Node::Parts {
   std::unique_ptr<os::Operation> repair_restart;
   std::unique_ptr<etcd::LocalClient> local_etcd;
   std::unique_ptr<etcd::RemoteClient> remote_etcd;
+  std::optional<ExternalEtcd> external_etcd;
   std::unique_ptr<etcd::PrefixedClient> prefixed_etcd;
   etcd::Client* store = nullptr;  // one of the three: where the API server keeps its objects
   std::unique_ptr<etcd::rpc::ClientPort> client_port;
@@ -201,9 +203,9 @@ struct Node::Parts {
     api->extend(volume_service ? *volume_service : *first);
   }
 
-  /// Null unless this board is a worker or has an API server.
+  /// Null on a board that commands cannot manage.
   const Credentials::Context& server_context() const {
-    return worker ? credentials.worker_server : credentials.apiserver;
+    return credentials.apiserver ? credentials.apiserver : credentials.worker_server;
   }
 
   /// Null if this board has an API server.
@@ -222,7 +224,8 @@ struct Node::Parts {
         world);
     spawn_role(failover->run());
     if (!api) return;
-    role_label.emplace(config.name, transport, pods->network().nodes().store(), world.clock);
+    role_label.emplace(config.name, member ? "" : "replicated volumes need the stacked topology",
+                       transport, pods->network().nodes().store(), world.clock);
     spawn_role(role_label->run());
   }
 
@@ -249,8 +252,10 @@ struct Node::Parts {
   }
 
   Task<json::Value> member_report() {
-    if (worker) return worker_status(worker->cluster_id());
-    return member_status(components.cancelled() ? nullptr : member.get(), &config, volumes());
+    if (worker) co_return co_await worker_status(worker->cluster_id());
+    if (components.cancelled()) co_return nullptr;
+    if (external_etcd) co_return json::write_fields(co_await external_etcd->report(store));
+    co_return co_await member_status(member.get(), &config, volumes());
   }
 
   Task<json::Value> server_report(bool is_ready) {
@@ -266,7 +271,7 @@ struct Node::Parts {
     protocol::Status status{
         .state = is_ready ? protocol::ServerState::ready : protocol::ServerState::not_ready,
         .detail = heartbeat.text};
-    json::read_fields(co_await member_report(), status.etcd);
+    json::read_fields(co_await member_report(), external_etcd ? status.external_etcd : status.etcd);
     json::read_fields(co_await server_report(is_ready), status.server);
     if (renewal) status.certificates = renewal->certificates();
     if (const auto found = sensors::diagnose(readings); found && found->problem)
@@ -370,8 +375,8 @@ Task<Result<>> Node::start_etcd() {
   if (p.config.etcd.experimental_initial_corrupt_check) {
     CO_TRY(co_await p.member->check_against_others());
   }
-  p.components.spawn(record_own_role(p.member.get(), &p.config));
   p.local_etcd = std::make_unique<etcd::LocalClient>(*p.member);
+  p.components.spawn(record_own_role(p.local_etcd.get(), &p.config, nullptr, &p.world.clock));
   p.client_port = std::make_unique<etcd::rpc::ClientPort>(*p.member);
   http::TlsAccept accept;
   const std::vector<std::string>& urls = p.config.etcd.listen_client_urls;
@@ -386,6 +391,7 @@ Task<Result<>> Node::start_etcd() {
     auto bound = p.etcd_http->listen(p.world.network, url.address);
     if (!bound) co_return wrap(p.config.where(&urls), bound.error());
   }
+  if (!p.config.management_files.certificate.empty()) CO_TRY(serve_updates(p.no_api));
   co_return serve_etcd_metrics();
 }
 
@@ -426,8 +432,14 @@ etcd::Client& Node::store() {
                       std::unique_ptr<os::Stream> lower, std::string host) {
       return tls::connect(world, context->now, std::move(lower), std::move(host));
     };
-    p.remote_etcd = std::make_unique<etcd::RemoteClient>(
-        p.world, etcd_remote_options(p.config, p.world.entropy, std::move(secure)));
+    etcd::RemoteOptions options = etcd_remote_options(p.config, p.world.entropy, std::move(secure));
+    // After a restore, the caches may be ahead of etcd. A supervisor starts the server again.
+    if (!p.config.supervisor_token.empty() && on_end_)
+      options.on_other_cluster = [this] {
+        on_end_({ErrorCode::conflict, "restarting, because the external etcd has been restored"});
+      };
+    p.remote_etcd = std::make_unique<etcd::RemoteClient>(p.world, std::move(options));
+    p.external_etcd.emplace(p.config, *p.remote_etcd, p.world);
   }
   if (p.remote_etcd) return *p.remote_etcd;
   return *p.local_etcd;
@@ -444,8 +456,11 @@ Task<Result<>> Node::start_apiserver() {
                                 std::vector<std::string>{"system:masters", "system:authenticated"});
   p.board_api = std::make_unique<kube::Client>(
       own, p.world.clock, kube::Client::Options{.user_agent = "tripod/board", .may_write = {}});
-  p.provisioning = std::make_unique<ProvisioningService>(p.config, p.authorities, p.member.get(),
-                                                         *p.board_api, p.world);
+  etcd::ClusterClient* cluster = p.local_etcd.get();
+  if (p.remote_etcd) cluster = p.remote_etcd.get();
+  p.provisioning = std::make_unique<ProvisioningService>(
+      p.config, p.authorities, ProvisioningService::Etcd{*p.store, *cluster, p.member.get()},
+      *p.board_api, p.world);
   if (p.addresses != nullptr) {
     p.address_service =
         std::make_unique<AddressService>(p.config, p.credentials.health_check, *p.store,
@@ -475,6 +490,8 @@ Task<Result<>> Node::start_apiserver() {
     return apiserver::aggregation::Papers{own.certificate_pem, own.key_pem};
   });
   CO_TRY(co_await p.api->start());
+  if (p.remote_etcd && !p.config.supervisor_token.empty())
+    p.components.spawn(record_own_role(p.store, &p.config, p.board_api.get(), &p.world.clock));
   p.server_health.use_api(own);
   p.components.spawn(p.server_health.run());
   co_return serve_updates(*p.api);
@@ -578,7 +595,7 @@ void Node::start_renewal() {
 
 void Node::make_notifier() {
   Parts& p = *parts_;
-  if (!p.config.has(Role::etcd)) return;
+  if (!p.config.has(Role::etcd) && !p.config.has(Role::apiserver)) return;
   p.server_health.expect_problems(p.config.name);
   if (!p.config.supervisor_token.empty()) return;
   p.monitor.emplace(p.config, p.world, p.member, p.server_health,
@@ -761,6 +778,7 @@ Task<void> Node::stop() {
   if (p.api) co_await p.api->leave();
   co_await p.drain(p.api_http.get(), drain_timeout);  // requests under way need caches and webhooks
   if (p.api) co_await p.api->stop();
+  if (p.external_etcd) co_await p.external_etcd->stop();
   if (p.remote_etcd) co_await p.remote_etcd->stop();
   co_await p.drain(p.etcd_http.get(), local_drain_timeout);
   for (auto& server : p.etcd_metrics_http) co_await p.drain(server.get(), local_drain_timeout);

@@ -48,6 +48,7 @@ network::Options network_options(const Config& config, const kubelet::Options& n
   options.node_name = node.node_name;
   options.node_ips = node.node_ips;
   options.folder = node.folder + "/cni";
+  options.view_file = node.run_folder + "/network-view";
   options.cluster_domain = node.cluster_domain;
   options.resolv_conf = node.resolv_conf;
   options.kubelet_port = node.port;

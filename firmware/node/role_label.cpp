@@ -1,6 +1,7 @@
 #include "firmware/node/role_label.h"
 
 #include "firmware/kube/object.h"
+#include "firmware/kube/volumes/replicated_volumes.h"
 
 namespace tripod::node {
 namespace {
@@ -10,12 +11,16 @@ constexpr Duration label_retry_delay = std::chrono::seconds(2);
 
 }  // namespace
 
-RoleLabel::RoleLabel(std::string node_name, http::Transport& api, kube::Store& nodes,
-                     os::Clock& clock)
-    : node_name_(std::move(node_name)), api_(api, clock, {.user_agent = "tripod/role-label"}) {
+RoleLabel::RoleLabel(std::string node_name, std::string storage_problem, http::Transport& api,
+                     kube::Store& nodes, os::Clock& clock)
+    : node_name_(std::move(node_name)),
+      storage_problem_(std::move(storage_problem)),
+      api_(api, clock, {.user_agent = "tripod/role-label"}) {
   nodes.add_handler([this](const kube::Change& change) {
-    if (change.now && kube::name_of(*change.now) == node_name_ &&
-        json::find(*change.now, "metadata", "labels", control_plane_label) == nullptr)
+    if (!change.now || kube::name_of(*change.now) != node_name_) return;
+    const auto problem = kube::annotation(*change.now, kube::replicated::problem_annotation);
+    if (json::find(*change.now, "metadata", "labels", control_plane_label) == nullptr ||
+        (!storage_problem_.empty() && problem != storage_problem_))
       missing_.notify();
   });
 }
@@ -23,6 +28,9 @@ RoleLabel::RoleLabel(std::string node_name, http::Transport& api, kube::Store& n
 Task<void> RoleLabel::run() {
   json::Value change = json::Object();
   kube::set_label(change, control_plane_label, "");
+  if (!storage_problem_.empty())
+    json::set(change, {"metadata", "annotations", kube::replicated::problem_annotation},
+              json::Value(storage_problem_));
   while (co_await missing_.wait()) {
     const auto patched =
         co_await api_.patch(kube::resources::nodes, {}, node_name_, kube::PatchType::merge, change);

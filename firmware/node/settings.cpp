@@ -69,7 +69,7 @@ etcd::Options etcd_options(const Config& config) {
   options.wants_vote = config.joins();
   options.healing.enabled = config.self_heal;
   options.healing.scrub_interval = config.scrub_interval;
-  options.recovers_space = config.has(Role::apiserver);
+  options.recovers_space = !config.identity_files().certificate.empty();
   return options;
 }
 

@@ -11,6 +11,7 @@ tripod_library(operations COLD
     cluster/certs.cpp
     cluster/console.cpp
     cluster/drain.cpp
+    cluster/external_topology.cpp
     cluster/image_send.cpp
     cluster/keys_plan.cpp
     cluster/local_ca.cpp
@@ -32,6 +33,7 @@ tripod_library(operations COLD
     provisioning/problems.cpp
     provisioning/relocate.cpp
     provisioning/steps.cpp
+    provisioning/topology.cpp
     settings/config.cpp
     settings/config_checks.cpp
     settings/listing.cpp
@@ -39,6 +41,7 @@ tripod_library(operations COLD
     settings/probe.cpp
     setup/adopt.cpp
     setup/adoption_plan.cpp
+    setup/foreign_snapshot.cpp
     setup/restore.cpp
     setup/restore_plan.cpp
     status/diagnostics.cpp

@@ -29,15 +29,17 @@ enum class Capability : std::uint8_t {
   server_reports,  // Status::server
   trends,
   // Since release 0.5.0.
-  data_position,     // GET /v1/position
-  job_stop,          // DELETE /v1/job
-  join_in_rotation,  // it joins by its own CA file while the cluster has two CAs
+  data_position,      // GET /v1/position
+  job_stop,           // DELETE /v1/job
+  join_in_rotation,   // it joins by its own CA file while the cluster has two CAs
+  external_topology,  // the roles etcd and apiserver
 };
-constexpr std::array<std::string_view, 20> names_of(Capability) {
-  return {"commandLock",    "console",    "jobs",          "promotionChecks", "selftest",
-          "workers",        "alertTests", "claimFolders",  "claimHolds",      "classChanges",
-          "consoleUpdates", "jobHistory", "leaseSettings", "localCA",         "probes",
-          "serverReports",  "trends",     "dataPosition",  "jobStop",         "joinInRotation"};
+constexpr std::array<std::string_view, 21> names_of(Capability) {
+  return {"commandLock",     "console",    "jobs",          "promotionChecks", "selftest",
+          "workers",         "alertTests", "claimFolders",  "claimHolds",      "classChanges",
+          "consoleUpdates",  "jobHistory", "leaseSettings", "localCA",         "probes",
+          "serverReports",   "trends",     "dataPosition",  "jobStop",         "joinInRotation",
+          "externalTopology"};
 }
 
 }  // namespace tripod::protocol

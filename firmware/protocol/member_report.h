@@ -1,6 +1,6 @@
 #pragma once
-// The answer to GET /member on the local port: this board's etcd member as its supervisor passes
-// it on to commands. The names on the wire are released.
+// The answer to GET /member on the local port: this board's etcd member, or the external etcd of its
+// API server, as its supervisor passes it on to commands. The names on the wire are released.
 
 #include "firmware/protocol/board_role.h"
 #include "platform/json/fields.h"
@@ -11,6 +11,7 @@ struct PeerReport {
   std::string id = {};
   std::string name = {};  // empty until it has started
   std::string peer_url = {};
+  std::string client_url = {};  // empty until it has started, and from release 0.4.0
   bool learner = false;
   bool started = false;
   bool connected = false;  // to the member that reports
@@ -19,17 +20,42 @@ struct PeerReport {
     visit("id", self.id);
     visit("name", self.name);
     visit("peerURL", self.peer_url);
+    visit("clientURL", self.client_url, json::Empty::omitted);
     visit("learner", self.learner);
     visit("started", self.started);
     visit("connected", self.connected);
   }
 };
 
-/// What the cluster's state has about a witness or a worker.
+/// One of [apiserver] etcd-servers, as that API server sees it.
+struct EndpointReport {
+  std::string url = {};
+  std::string failure = {};  // why it gave no status; then it has none of the following
+  std::string member_id = {};
+  std::string version = {};
+  bool has_leader = false;
+  bool leads = false;
+  std::int64_t size_bytes = 0;
+  std::vector<std::string> errors = {};  // in etcd's words; they include its alarms
+
+  bool is_healthy() const { return failure.empty() && has_leader && errors.empty(); }
+  static void fields(auto& self, auto visit) {
+    visit("url", self.url);
+    visit("failure", self.failure, json::Empty::omitted);
+    visit("memberID", self.member_id);
+    visit("version", self.version);
+    visit("hasLeader", self.has_leader);
+    visit("leads", self.leads);
+    visit("sizeBytes", self.size_bytes);
+    visit("errors", self.errors);
+  }
+};
+
+/// What the cluster's state has about a board that is no ordinary member.
 struct BoardRecord {
   std::string name = {};
   BoardRole role = {};
-  std::string address = {};  // of a worker
+  std::string address = {};  // of a board that does not vote
 
   friend bool operator==(const BoardRecord&, const BoardRecord&) = default;
   static void fields(auto& self, auto visit) {
@@ -74,6 +100,7 @@ struct MemberReport {
   std::string cluster_id = {};  // empty from release 0.2.0
   json::Value volumes = {};     // a list; "unknown" if they cannot be read; or null
   std::optional<std::vector<BoardRecord>> records = {};  // none if they are not known
+  std::vector<EndpointReport> endpoints = {};            // only of an external etcd
 
   static void fields(auto& self, auto visit) {
     visit("members", self.members);
@@ -90,6 +117,7 @@ struct MemberReport {
     visit("clusterID", self.cluster_id, json::Empty::omitted);
     visit("volumes", self.volumes, json::Empty::omitted);
     visit("records", self.records, json::Empty::omitted);
+    visit("endpoints", self.endpoints, json::Empty::omitted);
   }
 };
 

@@ -192,6 +192,8 @@ struct ConsoleStatus {
 
 /// The name of the local CA among a board's certificates.
 inline constexpr std::string_view local_ca_name = "local-ca";
+/// That of the client certificate for an external etcd with a CA of its own.
+inline constexpr std::string_view foreign_etcd_client_name = "external-etcd-client";
 
 struct LocalCaStatus {
   std::string id = {};     // of its certificate and key; empty if one of them is missing
@@ -280,7 +282,13 @@ struct Status {
   std::optional<LocalCaStatus> local_ca = {};  // none from a worker
   bool is_rotating = false;                    // it trusts old and new CAs
   std::vector<std::string> capabilities = {};
+  std::optional<MemberReport> external_etcd = {};  // in place of `etcd`; none from release 0.4.0
 
+  /// The board's own member, or its view of an external etcd. Null while it has neither.
+  const MemberReport* store() const {
+    if (etcd) return &*etcd;
+    return external_etcd ? &*external_etcd : nullptr;
+  }
   bool has(Capability capability) const {
     return std::ranges::contains(capabilities,
                                  names_of(capability)[std::to_underlying(capability)]);
@@ -347,6 +355,7 @@ struct Status {
     visit("localCA", self.local_ca, json::Empty::omitted);
     visit("rotating", self.is_rotating);
     visit("capabilities", self.capabilities);
+    visit("externalEtcd", self.external_etcd, json::Empty::omitted);
   }
 };
 

@@ -4,11 +4,21 @@
 // the interface is found. Loop thread only.
 
 #include <chrono>
+#include <memory>
 #include <string>
 
 #include "platform/base/result.h"
 
 namespace tripod::os {
+
+/// Asks the link who has an address, whether this machine holds it or not. Other machines' kernels
+/// answer, and no neighbour's table changes.
+class AddressProbe {
+ public:
+  virtual ~AddressProbe() = default;
+  /// Sends a question. Returns whether another machine has answered since the last call.
+  virtual bool ask() = 0;
+};
 
 class Addresses {
  public:
@@ -25,6 +35,8 @@ class Addresses {
   /// already. Fails when this machine has no such network, has the address for itself, or when the
   /// length is another.
   virtual Result<std::string> complete(const std::string& address) = 0;
+  /// Fails where the link cannot tell.
+  virtual Result<std::unique_ptr<AddressProbe>> open_probe(const std::string& address) = 0;
 };
 
 }  // namespace tripod::os

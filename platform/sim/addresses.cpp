@@ -1,6 +1,28 @@
 #include "platform/sim/addresses.h"
 
 namespace tripod::sim {
+namespace {
+
+class SimProbe final : public os::AddressProbe {
+ public:
+  SimProbe(const SimSegment& segment, std::string machine, std::string address)
+      : segment_(segment), machine_(std::move(machine)), address_(std::move(address)) {}
+
+  bool ask() override {
+    const auto answers = [this](const std::string& other) {
+      return other != machine_ && segment_.reaches(machine_, other);
+    };
+    return std::exchange(is_answered_, std::ranges::any_of(segment_.holders(address_), answers));
+  }
+
+ private:
+  const SimSegment& segment_;
+  std::string machine_;
+  std::string address_;
+  bool is_answered_ = false;
+};
+
+}  // namespace
 
 std::vector<std::string> SimSegment::holders(const std::string& address) const {
   std::vector<std::string> machines;
@@ -35,6 +57,10 @@ void SimAddresses::release(const std::string& address) {
 
 void SimAddresses::announce(const std::string& address) {
   if (!ended_) segment_.announced_[address] = machine_;
+}
+
+Result<std::unique_ptr<os::AddressProbe>> SimAddresses::open_probe(const std::string& address) {
+  return std::make_unique<SimProbe>(segment_, machine_, address);
 }
 
 void SimAddresses::end(bool with_power) {

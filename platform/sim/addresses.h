@@ -3,6 +3,7 @@
 // and so is whether there were ever two. What a process holds runs out by its machine's clock, also
 // while the process stands still, or is gone.
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -25,6 +26,10 @@ class SimSegment {
 
   /// Kernels are late by up to so much when they take an address away.
   Duration lateness_max{};
+  /// Whether a probe of the first machine, and the answer of the second, get through now.
+  std::function<bool(const std::string&, const std::string&)> reaches = [](auto&, auto&) {
+    return true;
+  };
 
  private:
   friend class SimAddresses;
@@ -44,6 +49,7 @@ class SimAddresses final : public os::Addresses {
   void release(const std::string& address) override;
   void announce(const std::string& address) override;
   Result<std::string> complete(const std::string& address) override { return address; }
+  Result<std::unique_ptr<os::AddressProbe>> open_probe(const std::string& address) override;
   /// The process ends: what it holds runs out. With the power everything is gone at once.
   void end(bool with_power);
 

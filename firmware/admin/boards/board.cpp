@@ -89,6 +89,7 @@ void limit_lists(protocol::Status& status) {
 void forget_control_plane(protocol::Status& status) {
   status.role = BoardRole::worker;
   status.etcd.reset();
+  status.external_etcd.reset();
   status.console.reset();
   status.local_ca.reset();
   status.initial_cluster.clear();

@@ -45,6 +45,8 @@ struct Board {
   protocol::MemberReport member() const { return status.etcd.value_or(protocol::MemberReport()); }
   bool leads() const { return status.etcd && status.etcd->leads; }
   bool has_leader() const { return status.etcd && status.etcd->has_leader; }
+  /// The same, or its API server reaches a member of an external etcd that has one.
+  bool reaches_leader() const { return status.store() != nullptr && status.store()->has_leader; }
   /// With the length of its network; empty if the board does not have it now.
   std::string prefix_of(std::string_view ip) const;
   const std::string& label() const { return name.empty() ? host : name; }

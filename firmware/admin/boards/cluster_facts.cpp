@@ -100,7 +100,7 @@ StatusReport status_report(const Context& context, const Cluster& cluster,
                                          {"cordoned", is_cordoned(facts, board)},
                                          {"clockOffsetSeconds", board.clock_offset_s}});
     json::erase(shown, {"etcd", "volumes"});
-    json::erase(shown, {"etcd", "records"});
+    for (const char* part : {"etcd", "externalEtcd"}) json::erase(shown, {part, "records"});
     for (const char* part : {"server", "lastBackup", "lastScheduledBackup"})
       json::erase(shown, {part, "claims"});
     json::erase(shown, {"alerts", "records"});
@@ -110,6 +110,11 @@ StatusReport status_report(const Context& context, const Cluster& cluster,
     if (!board.prefix_of(shared).empty()) report["holder"] = board.name;
   }
   report["boards"] = std::move(boards);
+  report["topology"] = cluster.is_external() ? "external" : "stacked";
+  if (const protocol::MemberReport* view = facts.leader_view(); view && facts.has_foreign_etcd()) {
+    const auto leader = std::ranges::find_if(view->endpoints, &protocol::EndpointReport::leads);
+    if (leader != view->endpoints.end()) report["leader"] = leader->url;
+  }
   const json::Value list = health::observed_volumes(facts);
   const auto volumes = json::items_of(list, "volumes");
   report["volumes"] = json::Array(volumes.begin(), volumes.end());

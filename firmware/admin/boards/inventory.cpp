@@ -51,6 +51,46 @@ std::optional<node::Config> recorded_config(const Context& context, const std::s
   return std::move(*config);
 }
 
+/// What the API servers know of an external etcd. Its members count only if they are boards.
+void add_external_view(const Cluster& cluster, bool has_member, protocol::MemberReport& report) {
+  const auto server = std::ranges::max_element(cluster.boards, {}, [](const Board& board) {
+    const auto& view = board.status.external_etcd;
+    return std::tuple(view.has_value(), view && view->has_leader, board.is_ready());
+  });
+  if (!server->status.external_etcd) return;
+  const protocol::MemberReport& view = *server->status.external_etcd;
+  if (!has_member) {
+    report = view;
+    if (!std::ranges::contains(view.records.value_or(std::vector<protocol::BoardRecord>()),
+                               BoardRole::etcd, &protocol::BoardRecord::role))
+      report.members.clear();
+  }
+  // Only an API server knows its etcd-prefix. Its records may be a moment older than the leader's.
+  const auto is_of_server = [](const auto& record) { return !protocol::votes(record.role); };
+  if (!report.records || std::ranges::none_of(*report.records, is_of_server))
+    report.records = view.records;
+  if (report.virtual_ip.empty()) report.virtual_ip = view.virtual_ip;
+}
+
+/// A member that has only begun to join has no record yet.
+BoardRole role_of_member(const Cluster& cluster, const Member& member) {
+  const BoardRole role = recorded_role(cluster, member.name);
+  const auto is_stacked = [](const Board& board) {
+    return protocol::votes(board.role) && protocol::has_api_server(board.role);
+  };
+  const bool is_apart = cluster.is_external() && std::ranges::none_of(cluster.boards, is_stacked);
+  return role == BoardRole::member && is_apart ? BoardRole::etcd : role;
+}
+
+/// Nothing stops the server of such a board, so it is removed only by a successor that runs.
+bool has_successor(const Cluster& cluster, const Board& board) {
+  return std::ranges::any_of(cluster.boards, [&](const Board& other) {
+    const protocol::BoardRecord record{other.name, other.role, other.address};
+    return other.name == board.name && other.address != board.address &&
+           std::ranges::contains(cluster.records, record);
+  });
+}
+
 /// As the board with the newest state knows them.
 void add_members(Cluster& cluster) {
   const auto best = std::ranges::max_element(cluster.boards, {}, [](const Board& board) {
@@ -58,17 +98,22 @@ void add_members(Cluster& cluster) {
                       board.member().applied_index, board.status.initial_cluster.size());
   });
   if (best == cluster.boards.end()) return;
-  const protocol::MemberReport report = best->member();
+  protocol::MemberReport report = best->member();
+  add_external_view(cluster, best->status.etcd.has_value(), report);
   cluster.virtual_ip = report.virtual_ip;
   cluster.members = members_of(report.members);
   if (cluster.members.empty()) cluster.members = parse_members(best->status.initial_cluster);
   cluster.records = report.records.value_or(std::vector<protocol::BoardRecord>());
-  for (Member& member : cluster.members) member.role = recorded_role(cluster, member.name);
+  for (Member& member : cluster.members) member.role = role_of_member(cluster, member);
   for (Board& board : cluster.boards) {
     if (board.is_worker()) {
       const protocol::BoardRecord own{board.name, board.role, board.address};
       board.is_removed = report.has_leader && report.records.has_value() &&
                          !std::ranges::contains(cluster.records, own);
+      continue;
+    }
+    if (board.role == BoardRole::apiserver) {
+      board.is_removed = has_successor(cluster, board);
       continue;
     }
     // One that is about to join is no member yet, either.
@@ -98,7 +143,7 @@ void set_copies_apart(const Context& context, const Seen& seen,
                       const std::vector<std::string>& named, Cluster& cluster) {
   Expectation expected{.ids = context.expected_ids};
   for (const auto& [host, board] : seen) {
-    const std::string shared = board.member().virtual_ip;
+    const std::string shared = board.status.store() ? board.status.store()->virtual_ip : "";
     for (const std::string& address : {host, board.address, shared.substr(0, shared.find('/'))}) {
       if (!address.empty() && std::ranges::contains(named, address))
         expected.runs.insert(board.status.run);
@@ -130,7 +175,7 @@ void add_absent_boards(Cluster& cluster, const Seen& seen) {
   for (const Member& member : cluster.members)
     expected.push_back({member.name, member.role, member.address});
   for (const protocol::BoardRecord& record : cluster.records) {
-    if (record.role == BoardRole::worker) expected.push_back(record);
+    if (!protocol::votes(record.role)) expected.push_back(record);
   }
   for (const protocol::BoardRecord& each : expected) {
     // A member that has not started has no name yet.
@@ -281,7 +326,7 @@ Task<Result<Cluster>> resolve_doubt(Context* context, Cluster cluster, Browse br
 /// Asks again while a board's state lags or the leader was missed. Fails if no board answers.
 Task<Result<Cluster>> settle_survey(Context* context, Cluster cluster, Browse browse) {
   // A board's state is that of its last heartbeat, which may be from before an election ended.
-  const auto lags = [](const Board& board) { return !board.is_ready() && board.has_leader(); };
+  const auto lags = [](const Board& board) { return !board.is_ready() && board.reaches_leader(); };
   for (Wait wait(*context, state_lag_timeout);;) {
     if (std::ranges::none_of(cluster.boards, lags) && !cluster.missed_leader()) break;
     if (!CO_TRY(co_await wait.next())) break;
@@ -368,11 +413,13 @@ Result<std::vector<Board>> Cluster::all() const {
 
 const Board* Cluster::ready_board(std::string_view except) const {
   const auto rank = [](const Board& board) {
-    return std::pair(board.role == BoardRole::member, board.leads());
+    return std::pair(protocol::serves_api(board.role), board.leads());
   };
   const Board* best = nullptr;
   for (const Board& board : boards) {
-    if (!board.is_ready() || board.is_worker() || board.name == except) continue;
+    if (!board.is_ready() || !protocol::has_api_server(board.role) || board.is_removed ||
+        board.name == except)
+      continue;
     if (best == nullptr || rank(board) > rank(*best)) best = &board;
   }
   return best;
@@ -380,8 +427,12 @@ const Board* Cluster::ready_board(std::string_view except) const {
 
 bool Cluster::has_quorum() const {
   return std::ranges::any_of(boards, [](const Board& board) {
-    return (board.is_ready() && !board.is_worker()) || board.has_leader();
+    return (board.is_ready() && protocol::votes(board.role)) || board.reaches_leader();
   });
+}
+
+bool Cluster::is_external() const {
+  return std::ranges::any_of(boards, protocol::is_of_external_topology, &Board::role);
 }
 
 bool Cluster::missed_leader() const {
@@ -395,7 +446,7 @@ bool Cluster::missed_leader() const {
 }
 
 Result<> Cluster::check_spare_vote(std::string_view name, Overrides overrides) const {
-  if (const auto board = find(name); board && board->is_worker()) return {};
+  if (const auto board = find(name); board && !protocol::votes(board->role)) return {};
   const auto voters = std::ranges::count(members, false, &Member::learner);
   const auto others = std::ranges::count_if(members, [&](const Member& member) {
     const auto board = find(member.name);
@@ -408,6 +459,16 @@ Result<> Cluster::check_spare_vote(std::string_view name, Overrides overrides) c
 }
 
 Result<> Cluster::check_member_remains(std::string_view name, Overrides overrides) const {
+  if (is_external()) {
+    const auto serves = [](const Board& board) {
+      return protocol::serves_api(board.role) && !board.is_removed;
+    };
+    const auto last = std::ranges::find_if(boards, serves);
+    if (overrides.may_lose_last_member() || std::ranges::count_if(boards, serves) != 1 ||
+        last->name != name)
+      return {};
+    return refuse({.override_flag = "force"}, "without {}, no board would serve the API", name);
+  }
   const auto is_other_member = [&](const Member& member) {
     return member.role == BoardRole::member && member.name != name;
   };
@@ -449,10 +510,12 @@ BoardRole role_of(const Context& context, const Cluster& cluster, const std::str
   if (board != cluster.boards.end() && board->answers()) return board->role;
   const BoardRole role = recorded_role(cluster, name);
   const auto member = std::ranges::find(cluster.members, name, &Member::name);
-  if (role != BoardRole::member || (member != cluster.members.end() && member->started))
-    return role;
+  if (role != BoardRole::member) return role;
+  if (member != cluster.members.end() && (member->started || member->role == BoardRole::etcd))
+    return member->role;
   const auto config = recorded_config(context, name);
-  return config ? config->board_role() : BoardRole::member;
+  if (config) return config->board_role();
+  return cluster.is_external() ? BoardRole::etcd : BoardRole::member;
 }
 
 Task<Cluster> survey(Context* context, Browse browse, std::vector<std::string> known) {

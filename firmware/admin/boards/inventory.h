@@ -20,9 +20,9 @@ std::vector<Member> parse_members(std::string_view initial_cluster);
 std::vector<Member> members_of(const std::vector<protocol::PeerReport>& peers);
 
 struct Cluster {
-  std::vector<Board> boards;  // by name; with the members and workers that do not answer
-  std::vector<Member> members;
-  std::vector<protocol::BoardRecord> records;  // of witnesses and workers
+  std::vector<Board> boards;    // by name; with the members and workers that do not answer
+  std::vector<Member> members;  // none if etcd does not run on boards
+  std::vector<protocol::BoardRecord> records;  // of the boards that are no ordinary members
   std::vector<Board> spares;                   // blank ones: unclaimed, or claimed for this cluster
   std::vector<Board> foreign;                  // of other clusters
   std::vector<Board> copies;  // of a restored copy of this cluster, or of its original
@@ -40,12 +40,16 @@ struct Cluster {
   /// A board whose API server is ready: by preference no witness, and the leader. Null without one.
   const Board* ready_board(std::string_view except = "") const;
   bool has_quorum() const;
+  /// Whether the API servers are apart from etcd.
+  bool is_external() const;
+  /// Whether etcd's members are no boards of this cluster.
+  bool has_foreign_etcd() const { return members.empty() && is_external(); }
   /// Whether the leader changed while the boards were asked: a board knows of a leader, and each
   /// connected voter has reported, but none as the leader.
   bool missed_leader() const;
   /// Fails if the cluster has a quorum that it would lose without that board.
   Result<> check_spare_vote(std::string_view name, Overrides overrides) const;
-  /// Fails if that board is the last one that votes and is no witness.
+  /// Fails if that board is the last one that serves the API.
   Result<> check_member_remains(std::string_view name, Overrides overrides) const;
   /// A worker that a restore has left behind: it has the old cluster's id, and reaches no cluster
   /// that has it. Null if there is none of that name.
@@ -74,7 +78,7 @@ Task<Result<std::vector<os::Address>>> published_servers(Session session);
 /// name -> address, by board-*/tripod.ini in the context's home.
 std::map<std::string, std::string> recorded_boards(const Context& context);
 /// What the board of that name is or was: as it says itself, as the cluster says, or as the
-/// context's home says. A name that none of them knows is that of a member.
+/// context's home says. A name that none of them knows is that of a voter.
 BoardRole role_of(const Context& context, const Cluster& cluster, const std::string& name);
 
 /// What survey() makes of these results of inspect(), by host. It has begun at `named`.

@@ -103,7 +103,7 @@ Task<Result<Cluster>> end_open_changes(Context* context, Cluster cluster, Browse
     return board && board->status.change == ChangePhase::none &&
            (board->is_ready() || !board->status.last_end.empty() ||
             !board->status.problem.empty() ||
-            (board->status.etcd && !cluster.has_quorum() && !cluster.all()));
+            (board->status.store() != nullptr && !cluster.has_quorum() && !cluster.all()));
   };
   for (Wait wait(*context); !std::ranges::all_of(open, is_settled);) {
     for (const Board& board : cluster.boards) {

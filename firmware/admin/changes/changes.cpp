@@ -116,8 +116,8 @@ Result<> check_same_role(const Change& change) {
   if (board.is_worker() != after->is_worker() ||
       (before && before->witness != after->witness && change.data == "keep")) {
     return refuse({.remedies = erase_and_add(board, after->board_role())},
-                  "{} is a {}, and these are the settings of a {}", board.label(),
-                  name_of_role(board.role), name_of_role(after->board_role()));
+                  "{} is {}, and these are the settings of {}", board.label(),
+                  describe_role(board.role), describe_role(after->board_role()));
   }
   const bool keeps_address = board.address.empty() || after->address() == board.address;
   if (!board.is_worker() || (after->name == board.name && (keeps_address || change.is_move)))
@@ -164,7 +164,8 @@ Task<Result<>> prepare_own_change(Context* context, StartedChange* own,
       .name = own->change.board.name,
       .on_trial = own->change.on_trial,
       .was_ready = own->change.board.is_ready(),
-      .is_alone = own->change.board.member().members.size() <= 1 || !own->change.board.is_ready(),
+      .is_alone = !own->change.board.is_ready() || (!own->change.board.status.external_etcd &&
+                                                    own->change.board.member().members.size() <= 1),
       .before = own->before};
   for (const StartedChange& each : *all) saved.addresses.push_back(address_after(each.change));
   if (own->change.board.address != saved.addresses.back())

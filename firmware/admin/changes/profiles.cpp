@@ -99,7 +99,9 @@ std::string rename_in(std::string_view text, const Renames& renames) {
 Result<Profile> derive_profile(const Context& context, Profile other, const Member& member,
                                const Authorities& authorities) {
   const node::Config old = TRY(other.config());
-  const auto api_names = TRY(pki::describe(other.text_of(old.apiserver.files.certificate))).names;
+  std::vector<std::string> api_names;
+  if (old.has(node::Role::apiserver))
+    api_names = TRY(pki::describe(other.text_of(old.apiserver.files.certificate))).names;
   const std::string folder = std::format("{}/pki/{}/", other.data_dir, member.name);
   Profile profile = std::move(other);
   Renames paths;
@@ -121,13 +123,13 @@ Result<Profile> derive_profile(const Context& context, Profile other, const Memb
   for (const char* name : {"board.data-disk", "board.interface", "balancer.virtual-ip-preferred"})
     TRY(profile.set(name, std::nullopt));
   if (const os::Address server{context.admin.host, context.admin.port};
-      !std::ranges::contains(old.role_names, "balancer") &&
+      old.has(node::Role::apiserver) && !std::ranges::contains(old.role_names, "balancer") &&
       server == os::Address{member.address, old.balancer.options.listen.port}) {
     TRY(add_balancer(profile, old, server, folder));
   }
   TRY(profile.set("node.witness", std::nullopt));
   if (member.role == BoardRole::witness) TRY(profile.set("node.witness", "true"));
-  TRY(set_members(profile, {member}, "existing"));
+  if (old.has(node::Role::etcd)) TRY(set_members(profile, {member}, "existing"));
   TRY(reissue(context.world, profile, authorities, api_names));
   return profile;
 }
@@ -170,15 +172,49 @@ Result<Profile> derive_worker_profile(const Profile& model, const Member& worker
   return profile;
 }
 
-bool is_for_workers(std::string_view assignment) {
+bool is_for_role(BoardRole role, std::string_view assignment) {
   std::string name = lower(assignment.substr(0, assignment.find('=')));
   if (!assignment.contains('=') && name.ends_with('-')) name.pop_back();
-  return protocol::is_shared_with_workers(name);
+  return protocol::has_setting(role, name);
+}
+
+bool is_for_workers(std::string_view assignment) {
+  return is_for_role(BoardRole::worker, assignment);
+}
+
+Result<Profile> derive_from_folder(const Context& context, Profile etcd_board, const Member& member,
+                                   const Authorities& authorities) {
+  const std::string keys = etcd_board.data_dir + "/pki/";
+  const node::Config donor = TRY(etcd_board.config());
+  Profile profile = etcd_board;
+  std::erase_if(profile.files,
+                [&](const auto& file) { return file.first.starts_with(keys + donor.name + "/"); });
+  const auto present = profile.files;
+  const std::string folder = context.home() + "/" + member.name;
+  if (!context.world.storage.exists(folder + "/tripod.ini"))
+    return refuse({.field = "dir"}, "no API server's board answers, and {} has no settings",
+                  folder);
+  TRY(load_folder(context, folder, profile));
+  // The folder may be older than a rotation of the CAs.
+  for (const auto& [path, content] : present) profile.files[path] = content;
+  const node::Config config = TRY(profile.config());
+  const std::string certificate = config.apiserver.files.certificate;
+  if (!profile.files.contains(certificate))
+    profile.files[certificate] = TRY(context.world.storage.read_file(
+        context.home() + "/pki/board-1/apiserver.crt", management::profile_file_bytes_max));
+  for (const std::string& path : management::input_files(config)) {
+    if (profile.files.contains(path) || !path.starts_with(keys)) continue;
+    if (auto content =
+            context.world.storage.read_file(context.home() + "/pki/" + path.substr(keys.size()),
+                                            management::profile_file_bytes_max))
+      profile.files[path] = std::move(*content);
+  }
+  return derive_profile(context, std::move(profile), member, authorities);
 }
 
 std::string server_for_workers(std::string_view virtual_ip, std::span<const node::Config> boards) {
   const auto best = std::ranges::max_element(boards, {}, [](const node::Config& board) {
-    return std::tuple(board.has(node::Role::balancer), board.board_role() == BoardRole::member,
+    return std::tuple(board.has(node::Role::balancer), protocol::serves_api(board.board_role()),
                       board.has(node::Role::apiserver));
   });
   CHECK(best != boards.end() && !best->is_worker());

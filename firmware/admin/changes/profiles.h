@@ -28,7 +28,12 @@ Result<Profile> derive_profile(const Context& context, Profile other, const Memb
 /// with `model`. reissue() adds its certificate.
 Result<Profile> derive_worker_profile(const Profile& model, const Member& worker,
                                       const std::string& server);
-/// Whether a worker has the setting of this SECTION.KEY, SECTION.KEY=VALUE or SECTION.KEY-.
+/// For the board of an API server while no other one answers: its settings in the context's home,
+/// with the CAs that `etcd_board` has now.
+Result<Profile> derive_from_folder(const Context& context, Profile etcd_board, const Member& member,
+                                   const Authorities& authorities);
+/// Whether such a board has the setting of this SECTION.KEY, SECTION.KEY=VALUE or SECTION.KEY-.
+bool is_for_role(BoardRole role, std::string_view assignment);
 bool is_for_workers(std::string_view assignment);
 /// Lists these members in [etcd] initial-cluster, in place of a way to join.
 Result<> set_members(Profile& profile, const std::vector<Member>& members, std::string_view state);

@@ -321,6 +321,9 @@ Task<Result<>> follow(Stream* stream) {
         CO_TRY(co_await select_converted(backend, call, selection, std::move(start->initial)));
   if (!start && start.error().code != 410 && start.error().code != 504)
     co_return std::unexpected(start.error());
+  // This board's own components have no other server to go to.
+  if (backend->etcd.has_lost_leader() && !exchange->peer().in_process)
+    co_return std::unexpected(kube::errors::service_unavailable("etcdserver: no leader"));
 
   http::ResponseHead head;
   head.headers.add("cache-control", "no-cache, private");

@@ -42,6 +42,16 @@ Caches::Caches(Scope& scope, etcd::Client& etcd, Codec codec, os::World world,
 void Caches::start() {
   scope_.spawn(feed_.run());
   scope_.spawn(check_consistency());
+  scope_.spawn(end_watchers_without_leader());
+}
+
+Task<void> Caches::end_watchers_without_leader() {
+  constexpr Duration poll_interval = std::chrono::seconds(1);
+  for (bool was_lost = false; co_await async::sleep_for(world_.clock, poll_interval);) {
+    const bool is_lost = etcd_.has_lost_leader();
+    if (is_lost && !was_lost) end_watchers();
+    was_lost = is_lost;
+  }
 }
 
 Task<void> Caches::check_consistency() {

@@ -72,6 +72,8 @@ class Caches final : private FeedSink {
   void on_gap() override;
   /// A cache that differs from etcd is filled again.
   Task<void> check_consistency();
+  /// Without a leader, a watch would stay silent while other servers take writes.
+  Task<void> end_watchers_without_leader();
   void begin(const CacheRef& cache, etcd::Revision since);
   RowRef stored_row(const Catalog& catalog, const Resource& row) const;
 

@@ -52,7 +52,8 @@ bool is_cluster_address(const Snapshot& snapshot, std::string_view ip) {
   }
   return std::ranges::any_of(snapshot.facts.boards, [ip](const health::BoardFacts& board) {
     return board.address == ip ||
-           (board.status.etcd && board.status.etcd->virtual_ip.starts_with(std::string(ip) + "/"));
+           (board.status.store() != nullptr &&
+            board.status.store()->virtual_ip.starts_with(std::string(ip) + "/"));
   });
 }
 

@@ -126,9 +126,9 @@ bool may_lose_api(const Scenario& scenario, const std::string& node) {
   const health::BoardFacts* own = facts.find(node);
   const health::BoardFacts* dead = facts.find(scenario.board);
   return scenario.outage == Outage::death && own != nullptr && own->is_worker() &&
-         dead != nullptr && !dead->is_worker() &&
+         dead != nullptr && protocol::has_api_server(dead->role) &&
          std::ranges::none_of(facts.boards, [](const health::BoardFacts& board) {
-           return board.status.etcd && !board.status.etcd->virtual_ip.empty();
+           return board.status.store() != nullptr && !board.status.store()->virtual_ip.empty();
          });
 }
 

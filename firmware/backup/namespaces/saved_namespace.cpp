@@ -85,9 +85,13 @@ Task<Result<sqlite::Database>> unpack_state(Context* context, const Backup* back
                             world.entropy.next()));
   http::GzipReader reader;
   reader.add(backup->snapshot_gz);
-  while (true) {
+  for (bool is_first = true;; is_first = false) {
     Bytes piece = CO_TRY(reader.next());
     if (piece.empty()) break;
+    if (is_first && !piece.starts_with("SQLite format"))
+      co_return refuse(
+          "the backup has a snapshot of an external etcd in etcd's own format, from which tripod "
+          "cannot take single objects");
     if (const Result<> written = co_await file.write(std::move(piece)); !written)
       co_return refuse({.remedies = {remedy::advice(
                             "make room on that disk, or name another folder in TMPDIR")}},

@@ -15,7 +15,7 @@ constexpr int pod_deletion_rounds_max = 3;
 
 Result<> check_holds_are_known(const Cluster& cluster) {
   for (const Board& board : cluster.boards) {
-    if (board.answers() && board.role == BoardRole::member &&
+    if (board.answers() && protocol::serves_api(board.role) &&
         !board.status.has(protocol::Capability::claim_holds))
       return refuse({.remedies = {remedy::update()}},
                     "{} runs a release that cannot hold pods back; update it first", board.name);

@@ -122,7 +122,7 @@ Task<Result<Board>> choose_board_by_room(Context* context, const Cluster* cluste
   CHECK(!claims.empty());
   Cluster able = *cluster;
   std::erase_if(able.boards, [](const Board& board) {
-    return !board.is_ready() || board.is_removed || board.role == BoardRole::witness;
+    return !board.is_ready() || board.is_removed || !protocol::may_run_pods(board.role);
   });
   if (able.boards.empty()) co_return refuse("no board that runs pods is ready");
   co_await ask_for_folders(context, &able, claims);

@@ -54,7 +54,8 @@ Task<Result<VolumeListing>> list_volumes(Context* context, const Cluster* cluste
   bool listed = false;
   std::optional<Error> failure;
   for (const Board& board : cluster->boards) {
-    if (!board.is_ready() && board.member().volumes.is_null()) continue;
+    if (board.role == BoardRole::etcd || (!board.is_ready() && board.member().volumes.is_null()))
+      continue;
     const auto api = CO_TRY(VolumeApi::open(*context, board));
     const auto reply = co_await api->send({"GET", "", {}, volume_list_timeout});
     co_await api->close();

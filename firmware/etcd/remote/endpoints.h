@@ -31,6 +31,8 @@ struct RemoteOptions {
                                                           std::string host)>
       tls;
   std::string prefix;  // a key that this client may read; asked for the newest revision
+  /// If set, it is called when read_revision() finds another cluster id than at first.
+  std::function<void()> on_other_cluster;
 
   std::chrono::milliseconds connect_timeout{3000};    // TCP and TLS
   std::chrono::milliseconds revision_timeout{500};    // first attempt to learn the newest revision
@@ -61,6 +63,7 @@ class Endpoints {
  public:
   Endpoints(const os::World& world, const RemoteOptions& options);
 
+  Endpoint& at(std::size_t index) { return *endpoints_.at(index); }
   /// The current endpoint, or the best one while that is under suspicion.
   Endpoint& pick();
   /// It answered, whatever it said. Makes it the current one.

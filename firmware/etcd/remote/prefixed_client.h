@@ -25,6 +25,7 @@ class PrefixedClient final : public Client {
   Task<Reply<StatusResponse>> status() override;
   Task<Reply<Revision>> read_revision() override;
   bool hears_leader() const override { return below_.hears_leader(); }
+  bool has_lost_leader() const override { return below_.has_lost_leader(); }
   bool defers_writes() const override { return below_.defers_writes(); }
   std::unique_ptr<Watch> watch(WatchCreateRequest request, WatchObserver& observer) override;
 

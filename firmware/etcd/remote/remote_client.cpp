@@ -173,6 +173,30 @@ Task<Reply<StatusResponse>> RemoteClient::status() {
   return call<StatusResponse>("Maintenance/Status", StatusRequest{}, reading(false));
 }
 
+Task<Reply<MemberListResponse>> RemoteClient::member_list(MemberListRequest request) {
+  return call<MemberListResponse>("Cluster/MemberList", request, reading(request.linearizable));
+}
+Task<Reply<MemberAddResponse>> RemoteClient::member_add(MemberAddRequest request) {
+  return call<MemberAddResponse>("Cluster/MemberAdd", std::move(request), writing());
+}
+Task<Reply<MemberRemoveResponse>> RemoteClient::member_remove(MemberRemoveRequest request) {
+  return call<MemberRemoveResponse>("Cluster/MemberRemove", request, writing());
+}
+
+Task<Reply<StatusResponse>> RemoteClient::status_of(std::size_t index, Duration timeout) {
+  Endpoint& endpoint = endpoints_.at(index);
+  Attempt done = co_await attempt(&endpoint, "/etcdserverpb.Maintenance/Status",
+                                  encode(StatusRequest{}), reading(false), timeout);
+  if (!done.reply) {
+    endpoint.transport.probe(options_.probe_timeout);
+    endpoints_.failed(endpoint, options_.suspicion, done.reply.error());
+    co_return std::unexpected(std::move(done.reply.error()));
+  }
+  auto response = decode<StatusResponse>(*done.reply, response_limits);
+  if (!response) co_return grpc::reject(StatusCode::internal, response.error().message);
+  co_return std::move(*response);
+}
+
 Task<Reply<Revision>> RemoteClient::read_revision() {
   // The header of a linearizable read carries the revision of the store at that read; counting one
   // key is the cheapest such read that etcd has.
@@ -182,6 +206,11 @@ Task<Reply<Revision>> RemoteClient::read_revision() {
   Plan plan = reading(true);
   plan.attempt_max = options_.revision_timeout;
   auto response = CO_TRY(co_await call<RangeResponse>("KV/Range", std::move(request), plan));
+  if (cluster_id_ == 0) cluster_id_ = response.header.cluster_id;
+  if (cluster_id_ != response.header.cluster_id && options_.on_other_cluster) {
+    options_.on_other_cluster();
+    co_return grpc::reject(StatusCode::unavailable, "etcd is another cluster now");
+  }
   co_return response.header.revision;
 }
 

@@ -13,7 +13,7 @@
 
 namespace tripod::etcd {
 
-class RemoteClient final : public Client {
+class RemoteClient final : public Client, public ClusterClient {
  public:
   RemoteClient(const os::World& world, RemoteOptions options);
   ~RemoteClient() override;
@@ -31,11 +31,17 @@ class RemoteClient final : public Client {
   Task<Reply<LeaseKeepAliveResponse>> lease_keep_alive(LeaseKeepAliveRequest request) override;
   Task<Reply<StatusResponse>> status() override;
   Task<Reply<Revision>> read_revision() override;
+  Task<Reply<MemberListResponse>> member_list(MemberListRequest request) override;
+  Task<Reply<MemberAddResponse>> member_add(MemberAddRequest request) override;
+  Task<Reply<MemberRemoveResponse>> member_remove(MemberRemoveRequest request) override;
+  /// Of that one of RemoteOptions::endpoints alone.
+  Task<Reply<StatusResponse>> status_of(std::size_t index, Duration timeout);
   Task<Reply<LeaseLeasesResponse>> lease_leases();
   Task<Reply<LeaseTimeToLiveResponse>> lease_time_to_live(LeaseTimeToLiveRequest request);
   /// The state of one member as a file (Maintenance.Snapshot), piece by piece; an error of `take`
   /// ends it. Not repeated. Returns the size.
   Task<Result<std::uint64_t>> snapshot(std::function<Result<>(BytesView)> take);
+  bool has_lost_leader() const override { return watches_.is_cut_off(); }
   std::unique_ptr<Watch> watch(WatchCreateRequest request, WatchObserver& observer) override;
 
  private:
@@ -58,6 +64,7 @@ class RemoteClient final : public Client {
   RemoteOptions options_;
   Endpoints endpoints_;
   WatchMux watches_;
+  std::uint64_t cluster_id_ = 0;  // of the first linearizable read
   Scope scope_;
 };
 

@@ -15,6 +15,7 @@ using grpc::StatusCode;
 constexpr Duration pause_min = 20ms;  // before the next stream
 constexpr Duration pause_max = 1s;
 constexpr Duration guard_interval = 1s;
+constexpr Duration cut_off_after = 10s;   // long enough to try each endpoint
 constexpr Duration progress_pace = 1ms;   // between an answer and the next question
 constexpr Duration question_life = 5s;    // an answer that took longer never comes
 constexpr std::int64_t no_watch_id = -1;  // of what concerns the whole stream, and of refusals
@@ -96,11 +97,17 @@ Task<void> WatchMux::run() {
     Endpoint& endpoint = endpoints_.pick();
     const Status why = co_await follow(&endpoint);
     if (scope.cancelled()) break;
+    if (useful_) served_until_ = world_.clock.now();
     if (!endpoints_.left(endpoint)) endpoints_.failed(endpoint, options_.suspicion, why);
     pause = useful_ ? pause_min : std::min(2 * pause, pause_max);
     if (!endpoints_.suspect(endpoints_.pick()) && useful_) continue;
     co_await async::sleep_for(world_.clock, pause);
   }
+}
+
+bool WatchMux::is_cut_off() const {
+  return !(call_ && useful_) && !entries_.empty() && served_until_ &&
+         world_.clock.now() >= *served_until_ + cut_off_after;
 }
 
 Task<Status> WatchMux::follow(Endpoint* endpoint) {

@@ -26,6 +26,8 @@ class WatchMux {
   std::unique_ptr<Watch> add(WatchCreateRequest request, WatchObserver& observer);
   /// Keeps a stream while there are watches, until its scope is cancelled.
   Task<void> run();
+  /// No endpoint has served the watches for some seconds.
+  bool is_cut_off() const;
 
  private:
   using Id = std::int64_t;  // never used twice, so that what comes late finds nobody
@@ -61,6 +63,7 @@ class WatchMux {
   std::map<Id, std::unique_ptr<Entry>> entries_;
   Id last_id_ = 0;
   async::Signal added_;
+  std::optional<MonotonicTime> served_until_;  // the end of the last useful stream
 
   // The stream that is open:
 

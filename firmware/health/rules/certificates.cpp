@@ -21,6 +21,9 @@ void keep_first_to_end(std::optional<CertificateStatus>& first, const Certificat
 
 Remedy remedy_for_end(const CertificateStatus& certificate) {
   if (certificate.name == protocol::local_ca_name) return remedy::replace_local_ca();
+  if (certificate.name == protocol::foreign_etcd_client_name)
+    return remedy::choose_setting("apiserver.etcd-certfile", "@FILE", "upload the certificate")
+        .after("have etcd's CA issue a new one, then");
   return certificate.authority ? remedy::rotate_authorities() : remedy::renew_certificates();
 }
 

@@ -18,6 +18,10 @@ void check_members(const ClusterFacts& facts, Problems& found) {
                       remedy::recover().after("if they are lost for good")}});
     if (facts.voters.size() == 1)
       found.back().remedies = {remedy::advice("fix the problem of the only member")};
+    if (facts.has_foreign_etcd())
+      found.back().remedies = {
+          remedy::advice("start the servers of the external etcd"),
+          remedy::advice("if most of them are lost, follow etcd's own disaster recovery")};
   }
   if (facts.voters.size() == 2) {
     found.push_back({CheckId::two_members,
@@ -25,7 +29,8 @@ void check_members(const ClusterFacts& facts, Problems& found) {
                      "with two members, the loss of either costs the quorum",
                      {remedy::add_board().after("start a blank board, then")}});
   }
-  if (!facts.voters.empty() && !std::ranges::contains(facts.voters, protocol::BoardRole::member)) {
+  if (!facts.voters.empty() && !facts.is_external() &&
+      !std::ranges::contains(facts.voters, protocol::BoardRole::member)) {
     found.push_back({CheckId::only_witness_left,
                      {},
                      "only a witness is left, which serves no API",
@@ -91,9 +96,9 @@ void check_database(const protocol::MemberReport& leader, Problems& found) {
 void check_virtual_ip(const ClusterFacts& facts, const BoardFacts& leader, Problems& found) {
   const auto may_hold = [](const BoardFacts& board) {
     if (board.status.server) return board.status.server->holds_virtual_ip;
-    return !board.is_worker() && !is_server_down(&board);
+    return protocol::has_api_server(board.role) && !is_server_down(&board);
   };
-  const std::string& address = leader.status.etcd->virtual_ip;
+  const std::string& address = leader.status.store()->virtual_ip;
   if (address.empty() || !leader.is_ready() || std::ranges::any_of(facts.boards, may_hold)) return;
   found.push_back(
       {CheckId::address_without_holder,
@@ -159,8 +164,8 @@ void check_cluster(const ClusterFacts& facts, Problems& found) {
   if (const auto leader = std::ranges::find_if(facts.boards, &BoardFacts::leads);
       leader != facts.boards.end()) {
     check_database(*leader->status.etcd, found);
-    check_virtual_ip(facts, *leader, found);
   }
+  if (const BoardFacts* server = facts.leading_server()) check_virtual_ip(facts, *server, found);
   if (const auto* nodes = facts.nodes()) {
     for (const protocol::NodeReport& node : *nodes) check_node(facts, node, found);
   }
@@ -173,7 +178,7 @@ void check_cluster(const ClusterFacts& facts, Problems& found) {
          {remedy::advice(
              "after a failover, wait a moment; else compare its address with the virtual IP")}});
     const auto has_virtual_ip = [](const BoardFacts& board) {
-      return board.status.etcd && !board.status.etcd->virtual_ip.empty();
+      return board.status.store() != nullptr && !board.status.store()->virtual_ip.empty();
     };
     if (std::ranges::none_of(facts.boards, has_virtual_ip))
       found.back().remedies = {

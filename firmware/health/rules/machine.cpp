@@ -97,7 +97,7 @@ Problem open_damage(const ClusterFacts& facts, const BoardFacts& board) {
   } else if (facts.has_quorum && facts.voters.size() > 1) {
     remedies.push_back(remedy::replace_board(board.name));
   }
-  if (!facts.has_quorum && !board.is_worker() && !board.status.etcd)
+  if (!facts.has_quorum && protocol::votes(board.role) && !board.status.etcd)
     remedies.push_back(remedy::recover().after("if etcd's log is damaged on too many boards"));
   const bool has_ended_server =
       !board.is_ready() && board.status.last_exit != protocol::ExitReason::none;

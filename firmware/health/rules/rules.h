@@ -11,6 +11,7 @@
 namespace tripod::health {
 
 void check_cluster(const ClusterFacts& facts, Problems& found);
+void check_external_etcd(const ClusterFacts& facts, Problems& found);
 void check_server(const ClusterFacts& facts, const BoardFacts& board, WallTime now,
                   Problems& found);
 void check_machine(const ClusterFacts& facts, const BoardFacts& board, WallTime now,

@@ -14,9 +14,7 @@ void check_agreement(const ClusterFacts& facts, const std::string& name, Problem
   std::map<std::string, std::vector<std::string>> boards_by_digest;
   for (const BoardFacts& board : facts.boards) {
     const auto& settings = board.status.shared_settings;
-    if (!settings || board.is_removed ||
-        (board.is_worker() && !protocol::is_shared_with_workers(name)))
-      continue;
+    if (!settings || board.is_removed || !protocol::has_setting(board.role, name)) continue;
     const auto given = std::ranges::find(*settings, name, &protocol::SettingDigest::name);
     boards_by_digest[given == settings->end() ? "" : given->digest].push_back(board.name);
   }

@@ -28,7 +28,9 @@ std::optional<ScheduleState> read_schedule(os::Storage& storage, const Layout& l
                                            WallTime now) {
   const auto file = node::read_config_file(storage, layout.settings_file, {});
   // A witness may lack the memory for restic.
-  if (!file || file->config.backup.target.empty() || file->config.witness) return std::nullopt;
+  if (!file || file->config.backup.target.empty() ||
+      !protocol::may_run_pods(file->config.board_role()))
+    return std::nullopt;
   const node::BackupSection& backup = file->config.backup;
   Sha256 secrets;
   if (backup.target.starts_with(node::restic_scheme)) {

@@ -103,7 +103,8 @@ Result<> write_folder_origin(const std::string& folder, const protocol::FolderOr
 
 std::optional<protocol::BackupScope> backup_scope_of(const node::Config& config) {
   using protocol::BackupScope;
-  if (config.backup.target.empty() || config.witness) return std::nullopt;
+  if (config.backup.target.empty() || !protocol::may_run_pods(config.board_role()))
+    return std::nullopt;
   if (!config.backup.volumes) return BackupScope::none;
   return config.backup.target.starts_with(node::restic_scheme) ? BackupScope::local_and_replicated
                                                                : BackupScope::replicated;

@@ -8,10 +8,18 @@
 namespace tripod::management {
 namespace {
 
+std::string etcd_authority_file(const node::Config& config) {
+  if (config.has(node::Role::etcd)) return config.etcd.peer_files.authority;
+  const auto files = node::authority_files(config, node::Signer::etcd);
+  return files.empty() ? "" : files.front();
+}
+
 std::vector<protocol::CertificateStatus> certificate_status(const Profile& profile,
                                                             const node::Config& config) {
   std::map<std::string, std::string> paths = {{"ca", config.identity_files().authority},
-                                              {"etcd-ca", config.etcd.peer_files.authority}};
+                                              {"etcd-ca", etcd_authority_file(config)}};
+  if (!config.etcd_ca_file.empty())
+    paths.emplace(protocol::foreign_etcd_client_name, config.apiserver.etcd_files.certificate);
   paths.emplace("next-ca", profile.data_dir + "/pki/next-ca.crt");  // during a rotation
   paths.emplace(protocol::local_ca_name, profile.data_dir + "/pki/" + pki::local_certificate_file);
   for (const node::CertificateFiles& files : node::certificate_files(config))
@@ -32,8 +40,7 @@ bool is_rotating(const Profile& profile, const node::Config& config) {
     const std::string bundle = profile.text_of(path);
     return bundle.find(header) != bundle.rfind(header);
   };
-  return has_several(config.identity_files().authority) &&
-         has_several(config.etcd.peer_files.authority);
+  return has_several(config.identity_files().authority) && has_several(etcd_authority_file(config));
 }
 
 ProfileSummary summarize_profile(os::Storage& storage, const Layout& layout) {
@@ -51,7 +58,7 @@ ProfileSummary summarize_profile(os::Storage& storage, const Layout& layout) {
   summary.local_ca = local_ca_status(profile, *config);
   summary.is_rotating = is_rotating(profile, *config);
   if (summary.settings_problem.empty() &&
-      (config->has(node::Role::apiserver) || config->is_worker()))
+      (config->has(node::Role::apiserver) || config->has(node::Role::etcd) || config->is_worker()))
     summary.shared_settings = shared_settings(profile, *config);
   summary.config = std::move(*config);
   return summary;

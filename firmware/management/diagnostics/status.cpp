@@ -63,10 +63,10 @@ std::optional<os::Address> add_settings(protocol::Status& status, os::Storage& s
 std::string sync_cluster_id(const protocol::Status& status, os::Storage& storage,
                             const Layout& layout) {
   const std::string file = layout.state("cluster-id");
-  if (status.etcd && !status.etcd->cluster_id.empty()) {
+  if (const protocol::MemberReport* store = status.store(); store && !store->cluster_id.empty()) {
     // The disk may be full.
-    std::ignore = write_copied_file(storage, layout, file, status.etcd->cluster_id);
-    return status.etcd->cluster_id;
+    std::ignore = write_copied_file(storage, layout, file, store->cluster_id);
+    return store->cluster_id;
   }
   if (status.name.empty() && status.settings_problem.empty())
     std::ignore = storage.remove_file(file);
@@ -84,7 +84,9 @@ Task<json::Value> fetch_json(os::Clock* clock, http::Transport* server, http::Re
 Task<void> add_server_reports(os::World world, os::Address address, protocol::Status* status) {
   http::NetworkTransport server(world.executor, world.clock, world.network,
                                 {.host = address.ip, .port = address.port});
-  json::read_fields(co_await fetch_json(&world.clock, &server, {"GET", "/member"}), status->etcd);
+  json::read_fields(
+      co_await fetch_json(&world.clock, &server, {"GET", "/member"}),
+      status->role == node::BoardRole::apiserver ? status->external_etcd : status->etcd);
   json::read_fields(co_await fetch_json(&world.clock, &server, {"GET", "/facts"}), status->server);
   co_await server.drain();
 }

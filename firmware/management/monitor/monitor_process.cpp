@@ -48,7 +48,8 @@ Task<Result<>> MonitorProcess::read_settings() {
     const auto load = [&](const std::string& file) -> Result<Settings> {
       Bytes text = world_.storage.read_file(file, ini::file_bytes_max).value_or("");
       const node::Config config = TRY(node::load_config(text, layout.settings_file, {}));
-      return Settings{std::move(text), config.alerts, config.has(node::Role::etcd)};
+      return Settings{std::move(text), config.alerts,
+                      config.has(node::Role::etcd) || config.has(node::Role::apiserver)};
     };
     return load(layout.settings_file).or_else([&](const Error&) {
       return load(layout.state("last-good.ini"));

@@ -24,7 +24,7 @@ void add_node(Target& target, const json::Value& object, const Cluster& cluster)
   TargetNode node{object, kube::condition_status(object, "Ready") == "True"};
   if (const auto board = std::ranges::find(cluster.boards, kube::name_of(object), &Board::name);
       board != cluster.boards.end()) {
-    if (board->role == BoardRole::witness || board->is_removed) return;
+    if (!protocol::may_run_pods(board->role) || board->is_removed) return;
     const protocol::DiskStatus& disk = board->status.disk;
     node.is_ready = node.is_ready && board->is_ready();
     // With less room, the kubelet would evict the pods that the files are for.

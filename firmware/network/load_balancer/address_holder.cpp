@@ -20,7 +20,7 @@ constexpr balancer::Times times{.look_interval = Milliseconds(800),
                                 .lifetime = seconds(2),
                                 .lateness_max = seconds(1),
                                 .head_start = {}};
-constexpr Duration ask_interval = Milliseconds(300);
+constexpr Duration ask_interval = ProvisionalHold::probe_interval;
 /// A holder that is well writes a claim away at once. Until then its connections are left alone.
 constexpr Duration objection_time = Milliseconds(200);
 constexpr Duration write_patience = seconds(1);
@@ -98,6 +98,14 @@ Task<void> AddressHolder::run() {
   roll_call_.reset();
 }
 
+void AddressHolder::resume() {
+  for (const auto& [name, count] : cluster_.services.count_index(by_lease)) {
+    Place& place = places_.emplace(name, Place{{}, new_contest()}).first->second;
+    check_eligibility(name, place);
+    place.is_eligible = place.runs_pods && !place.address.empty();
+  }
+}
+
 Task<void> AddressHolder::take_turns() {
   async::ScopeCore& scope = co_await async::current_scope();
   while (!scope.cancelled()) {
@@ -106,6 +114,7 @@ Task<void> AddressHolder::take_turns() {
       continue;
     }
     bool succeeded = cluster_.has_synced() && co_await look();
+    is_blind_ = !succeeded;
     for (auto& [name, place] : places_) hold_or_release(place);
     if (succeeded) {
       async::ChildScope moves(scope);
@@ -145,8 +154,9 @@ Task<bool> AddressHolder::look() {
   for (json::Value& lease : json::ensure_array(*listed, {"items"})) {
     const std::string name(kube::name_of(lease));
     const auto known = gone.find(name);
-    const bool is_new =
-        known == gone.end() || kube::uid_of(known->second.lease) != kube::uid_of(lease);
+    const bool is_resumed = known != gone.end() && known->second.lease.is_null();
+    const bool is_new = known == gone.end() ||
+                        (!is_resumed && kube::uid_of(known->second.lease) != kube::uid_of(lease));
     Place& place = is_new ? places_.emplace(name, Place{{}, new_contest()}).first->second
                           : places_.insert(gone.extract(known)).position->second;
     if (place.contest.has_left()) place.contest = new_contest();
@@ -185,12 +195,15 @@ void AddressHolder::see(Place& place, json::Value lease, MonotonicTime began) {
 }
 
 void AddressHolder::check_eligibility(const std::string& name, Place& place) {
-  place.is_eligible = false;
+  place.is_eligible = place.runs_pods = false;
   for (const kube::ObjectPtr& service : cluster_.services.by_index(by_lease, name)) {
     for (const std::string_view ip : kube::pool_addresses_of(*service)) {
       if (kube::address_lease_name(ip) != name) continue;
       place.ip = ip;
-      place.is_eligible = place.is_eligible || may_serve(*service, ip);
+      const bool runs_pods = runs_pods_of(*service, ip);
+      place.runs_pods = place.runs_pods || runs_pods;
+      place.is_eligible = place.is_eligible || runs_pods ||
+                          json::get_string(*service, "spec", "externalTrafficPolicy") != "Local";
     }
   }
   if (place.address.empty() && !place.ip.empty() && world_.clock.now() >= place.complete_at) {
@@ -201,13 +214,15 @@ void AddressHolder::check_eligibility(const std::string& name, Place& place) {
     // The process before this one may have left it on the interface.
     if (address) addresses_.release(*address);
   }
-  place.is_eligible = place.is_eligible && !place.address.empty();
+  place.is_eligible = place.is_eligible && !place.address.empty() && may_hold();
 }
 
-bool AddressHolder::may_serve(const json::Value& service, std::string_view ip) const {
+bool AddressHolder::may_hold() const {
   const kube::ObjectPtr node = cluster_.nodes.get(options_.node_name);
-  if (!node || json::find(*node, "metadata", "labels", exclude_label)) return false;
-  if (json::get_string(service, "spec", "externalTrafficPolicy") != "Local") return true;
+  return node && !json::find(*node, "metadata", "labels", exclude_label);
+}
+
+bool AddressHolder::runs_pods_of(const json::Value& service, std::string_view ip) const {
   const std::string key = kube::key_of(service) + (ip.contains(':') ? " IPv6" : " IPv4");
   return !cluster_.slices.by_index(by_local_service, key).empty();
 }
@@ -254,21 +269,54 @@ Task<void> AddressHolder::move(Place* place, bool* succeeded) {
 void AddressHolder::hold_or_release(Place& place) {
   const MonotonicTime now = world_.clock.now();
   if (!place.contest.may_answer(now) || place.address.empty()) {
-    if (place.held_until && (!place.contest.is_holder() || now >= *place.held_until))
-      release(place);
+    const bool has_run_out = place.held_until && now >= *place.held_until;
+    const bool may_keep = place.contest.is_holder() || (place.provisional && place.is_eligible);
+    if (has_run_out || !may_keep) release(place);
     return;
   }
-  const Result<> held = addresses_.hold(place.address, times.lifetime);
-  say_trouble(place, held ? "" : held.error().message);
-  if (!held) return place.contest.cannot(now);
-  if (!std::exchange(place.held_until, now + times.lifetime)) {
-    held_.add(1);
-    if (observer_) observer_(place.ip, true);
-    place.announcements = announcements;
-    logger_.info("this node takes the address", LogField("address", place.ip));
-  }
+  place.provisional.reset();
+  if (!hold(place)) return place.contest.cannot(now);
   // This process may have stood still since it looked at the clock.
   if (!place.contest.may_answer(world_.clock.now())) return release(place);
+  announce_if_due(place);
+}
+
+/// When the Leases can be read again, an address stays until the elected node answers there.
+void AddressHolder::hold_provisionally(Place& place) {
+  const bool has_claim = place.is_eligible && (place.contest.is_holder() || place.runs_pods);
+  const bool goes_on = place.provisional && place.held_until && place.is_eligible;
+  if (!goes_on && !(is_blind_ && has_claim)) return place.provisional.reset();
+  if (!place.provisional) {
+    auto probe = addresses_.open_probe(place.address);
+    if (!probe && probe.error() != ErrorCode::unsupported)
+      say_trouble(place, probe.error().message);
+    if (!probe) return;
+    place.provisional.emplace(std::move(*probe));
+  }
+  const ProvisionalHold::Action action =
+      place.provisional->hold.on_probe({.is_answered = place.provisional->probe->ask(),
+                                        .is_elected = place.contest.is_holder(),
+                                        .runs_pods = place.runs_pods,
+                                        .random = world_.entropy.next()},
+                                       world_.clock.now());
+  if (action == ProvisionalHold::Action::release) release(place);
+  if (action == ProvisionalHold::Action::hold && hold(place)) announce_if_due(place);
+}
+
+Result<> AddressHolder::hold(Place& place) {
+  const MonotonicTime now = world_.clock.now();
+  Result<> held = addresses_.hold(place.address, times.lifetime);
+  say_trouble(place, held ? "" : held.error().message);
+  if (!held || std::exchange(place.held_until, now + times.lifetime)) return held;
+  held_.add(1);
+  if (observer_) observer_(place.ip, true);
+  place.announcements = announcements;
+  logger_.info("this node takes the address", LogField("address", place.ip),
+               LogField("elected", !place.provisional));
+  return held;
+}
+
+void AddressHolder::announce_if_due(Place& place) {
   if (place.announcements == 0) return;
   --place.announcements;
   addresses_.announce(place.address);
@@ -296,6 +344,7 @@ Task<void> AddressHolder::call_the_roll() {
       logger_.set_fault(protocol::faults::pod_network, "", "failover of addresses");
       if (!co_await has_places_.wait()) co_return;
     }
+    for (auto& [name, place] : places_) hold_provisionally(place);
     open_roll_call();
     if (!roll_call_) continue;
     const MonotonicTime now = world_.clock.now();

@@ -36,6 +36,7 @@ std::vector<std::string> cluster_ca_files(const Config& config) {
   std::vector<std::string> files = {config.identity_files().authority,
                                     config.apiserver.files.proxy_authority,
                                     config.apiserver.etcd_files.authority,
+                                    config.etcd_ca_file,
                                     config.etcd.files.authority,
                                     config.etcd.peer_files.authority,
                                     config.data_dir + "/pki/" + pki::local_certificate_file};
@@ -77,6 +78,8 @@ std::expected<Config, ini::Problems> read_entries(std::span<const ini::Entry> en
   config.sources = TRY(ini::read_with_problems(config_keys(), entries, &config));
   for (const std::string& role : config.role_names) config.roles.push_back(role_of(role));
   config.join_ca_hash = lower(config.join_ca_hash);
+  if (const auto& urls = config.etcd.options.initial_advertise_peer_urls; !urls.empty())
+    config.peer_host = parse_endpoint(urls.front()).value_or(EtcdServer()).host;
   ini::Problems problems = find_contradictions(config);
   if (problems.any()) return std::unexpected(std::move(problems));
   complete(config);
@@ -152,11 +155,19 @@ bool Config::has(Role role) const {
 
 BoardRole Config::board_role() const {
   if (is_worker()) return BoardRole::worker;
+  if (external_etcd()) return BoardRole::apiserver;
+  if (has(Role::etcd) && !has(Role::apiserver)) return BoardRole::etcd;
   return witness ? BoardRole::witness : BoardRole::member;
 }
 
 const std::string& Config::address() const {
+  if (board_role() == BoardRole::etcd) return peer_host;
   return is_worker() ? kubelet.options.node_ips.front() : apiserver.options.advertise_address;
+}
+
+const TlsFiles& Config::identity_files() const {
+  if (board_role() == BoardRole::etcd) return management_files;
+  return is_worker() ? kubelet.files : apiserver.files;
 }
 
 std::vector<std::pair<std::string, std::string>> section_values(const Config& config,

@@ -149,8 +149,10 @@ struct Config {
   std::string join_token;
   std::string join_ca_hash;
   TlsFiles own_files;  // the board's own certificate and key; the authority is the API server's
+  TlsFiles management_files;  // of a board that has etcd and no API server
   std::string ca_key_file;
   std::string etcd_ca_key_file;
+  std::string etcd_ca_file;  // of that key, if the external etcd has a CA of its own
   std::chrono::seconds certificate_lifetime{};
   LogLevel log_level = LogLevel::info;
   bool self_heal = true;
@@ -177,6 +179,7 @@ struct Config {
   // Not from the file:
   std::vector<Role> roles;  // role_names; of a witness, only etcd and apiserver
   ini::Sources sources;
+  std::string peer_host;  // of [etcd] initial-advertise-peer-urls
   /// As [etcd] initial-cluster, from the cluster that this board joins; empty: its files know.
   std::string joined_cluster;
   /// The board's boot slot is on trial: the release before may have to go on with the files.
@@ -190,7 +193,7 @@ struct Config {
   /// Where commands reach this board.
   const std::string& address() const;
   /// What this board shows to commands, and the authority of its administrators.
-  const TlsFiles& identity_files() const { return is_worker() ? kubelet.files : apiserver.files; }
+  const TlsFiles& identity_files() const;
   /// Gets its certificates and its place from a cluster that runs.
   bool joins() const { return !join.empty(); }
   /// The API server's store is a cluster elsewhere, not the member of this board.

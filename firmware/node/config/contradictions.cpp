@@ -42,6 +42,7 @@ class Checker {
     check_join();
     check_signing();
     check_board_role();
+    check_external_topology();
     check_scrub_interval();
     check_sections();
     if (config_.has(Role::etcd)) check_etcd();
@@ -137,6 +138,19 @@ class Checker {
     }
   }
 
+  void check_external_topology() {
+    const TlsFiles& files = config_.management_files;
+    for (const std::string* file : {&files.certificate, &files.key, &files.authority}) {
+      if (file->empty()) continue;
+      if (config_.board_role() != BoardRole::etcd)
+        return wrong(file, "is for boards with the role etcd and without the role apiserver");
+      return need({&files.certificate, &files.key, &files.authority},
+                  "expected all of tls-cert-file, tls-key-file and ca-file, or none");
+    }
+    if (!config_.etcd_ca_file.empty() && !config_.external_etcd())
+      wrong(&config_.etcd_ca_file, "is for boards whose API server uses an external etcd");
+  }
+
   /// The board's certificates and its place come from a cluster that runs.
   void check_join() {
     if (!config_.joins()) {
@@ -162,8 +176,11 @@ class Checker {
             "expected sha256: and 64 hexadecimal digits, as `tripod token create` prints it",
             "expected sha256: and 64 hexadecimal digits");
     }
-    if (!config_.has(Role::etcd) || !config_.has(Role::apiserver)) {
-      wrong(&config_.join, "is for boards with the roles etcd and apiserver");
+    if (!config_.has(Role::etcd) ||
+        (!config_.has(Role::apiserver) && config_.management_files.certificate.empty())) {
+      wrong(&config_.join,
+            "is for boards with the roles etcd and apiserver, or with etcd and [node] "
+            "tls-cert-file");
     }
     need({&config_.own_files.certificate, &config_.own_files.key},
          "expected a file to keep, for this board joins");
@@ -462,9 +479,8 @@ class Checker {
         !request && !alerts.heartbeat_url.empty())
       wrong(&alerts.heartbeat_url, request.error().message);
     for (const std::string* url : {&alerts.webhook, &alerts.heartbeat_url}) {
-      if (!url->empty() && !config_.has(Role::etcd))
-        wrong(url,
-              "is for boards with the role etcd: its members see whether the others are there");
+      if (!url->empty() && !config_.has(Role::etcd) && !config_.has(Role::apiserver))
+        wrong(url, "is for boards with the role etcd or apiserver, which check the other boards");
     }
   }
 

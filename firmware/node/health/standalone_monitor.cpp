@@ -34,8 +34,8 @@ Task<void> StandaloneMonitor::run() {
     if (!shared) continue;
     co_await notifier_.merge(*shared);
     const alerts::Duties duties{.all_alerts = sends_for_all(),
-                                .heartbeat = member_ && member_->is_leader(),
-                                .own_board = config_.etcd.options.name};
+                                .heartbeat = member_ ? member_->is_leader() : facts.has_quorum,
+                                .own_board = facts.boards.front().name};
     co_await notifier_.notify(&facts, &problems, duties);
     co_await write_shared(*shared);
   }
@@ -54,12 +54,17 @@ Task<health::ClusterFacts> StandaloneMonitor::gather_facts() {
   status.alerts = notifier_.report();
   const auto free_bytes = co_await async::run_on(world_.storage_lane, [&] {
     status.damage = read_damage(world_.storage, config_.data_dir);
-    return world_.storage.free_bytes(config_.etcd.options.data_dir);
+    return world_.storage.free_bytes(config_.external_etcd() ? config_.data_dir
+                                                             : config_.etcd.options.data_dir);
   });
   // The disk's size is not known here, so only the absolute threshold applies.
   if (free_bytes) status.disk = {.total_bytes = *free_bytes + 1, .free_bytes = *free_bytes};
   health::ClusterFacts facts{.has_quorum = member_ && member_->leader() != 0, .is_managed = false};
-  facts.boards.push_back({.name = config_.etcd.options.name, .status = std::move(status)});
+  if (status.external_etcd) facts.has_quorum = status.external_etcd->has_leader;
+  facts.boards.push_back(
+      {.name = config_.external_etcd() ? config_.name : config_.etcd.options.name,
+       .role = config_.external_etcd() ? BoardRole::apiserver : BoardRole::member,
+       .status = std::move(status)});
   if (!member_) co_return facts;
   for (const etcd::Member::Neighbour& other : member_->neighbours()) {
     facts.boards.push_back(
@@ -73,7 +78,7 @@ Task<health::ClusterFacts> StandaloneMonitor::gather_facts() {
 
 /// When an election takes too long, the lowest id among those that hear one another sends.
 bool StandaloneMonitor::sends_for_all() {
-  if (!member_) return false;
+  if (!member_) return config_.external_etcd();
   if (member_->leader() != 0) {
     leader_seen_at_ = world_.clock.now();
     return member_->is_leader();

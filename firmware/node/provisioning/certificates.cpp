@@ -11,7 +11,7 @@ namespace {
 using Files = const TlsFiles&;
 
 constexpr CertificateUse uses[] = {
-    {"apiserver", Signer::kubernetes, [](const Config& c) -> Files { return c.apiserver.files; }},
+    {"apiserver", Signer::kubernetes, [](const Config& c) -> Files { return c.identity_files(); }},
     {"apiserver-kubelet-client", Signer::kubernetes,
      [](const Config& c) -> Files { return c.apiserver.kubelet_files; }},
     {"balancer", Signer::kubernetes,
@@ -96,6 +96,7 @@ std::vector<CertificateFiles> certificate_files(const Config& config) {
   for (const CertificateUse& use : uses) {
     const TlsFiles& named = use.files(config);
     if (named.certificate.empty() || named.key.empty()) continue;
+    if (use.signer == Signer::etcd && !config.etcd_ca_file.empty()) continue;
     files.push_back({&use, named.certificate, named.key});
   }
   return files;
@@ -106,6 +107,8 @@ std::vector<std::string> authority_files(const Config& config, Signer signer) {
   if (signer == Signer::kubernetes) {
     add_unique(files, config.identity_files().authority);
     add_unique(files, config.balancer.health_check_files.authority);
+  } else if (!config.etcd_ca_file.empty()) {
+    files.push_back(config.etcd_ca_file);
   } else {
     add_unique(files, config.etcd.files.authority);
     add_unique(files, config.etcd.peer_files.authority);

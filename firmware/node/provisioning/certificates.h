@@ -48,7 +48,7 @@ struct CertificateFiles {
   std::string certificate;
   std::string key;
 };
-/// Of the uses whose files the configuration names.
+/// Of the uses whose files the configuration names, without that for an etcd with a CA of its own.
 std::vector<CertificateFiles> certificate_files(const Config& config);
 /// Where the configuration wants that authority's certificate, each file once.
 std::vector<std::string> authority_files(const Config& config, Signer signer);

@@ -229,7 +229,7 @@ Result<> Preparation::keep(const SignedCertificates& got) {
 /// The keys by which the API servers encrypt what etcd keeps; empty: they do not.
 Result<> Preparation::keep_encryption(std::string_view text) {
   const std::string& file = config_.apiserver.encryption_file;
-  if (exists(file) || (text.empty() && file.empty())) return {};
+  if (!config_.has(Role::apiserver) || exists(file) || (text.empty() && file.empty())) return {};
   if (text.empty()) {
     return fail(ErrorCode::invalid,
                 std::format("{}: this cluster does not encrypt its Secrets; expected no such line",

@@ -110,10 +110,10 @@ std::string initial_cluster(const std::vector<etcd::MemberInfo>& members, etcd::
 }  // namespace
 
 ProvisioningService::ProvisioningService(const Config& config, const Authorities& authorities,
-                                         etcd::Member* member, kube::Client& api, os::World world)
+                                         Etcd etcd, kube::Client& api, os::World world)
     : config_(config),
       authorities_(authorities),
-      member_(member),
+      etcd_(etcd),
       api_(api),
       world_(world),
       log_(world.log, "provisioning") {}
@@ -188,10 +188,25 @@ Task<ProvisioningService::Document> ProvisioningService::dispatch(Asked asked, s
 }
 
 Task<kube::Outcome<std::vector<etcd::MemberInfo>>> ProvisioningService::members() const {
-  if (member_ == nullptr) co_return refuse(501, "NotImplemented", "the etcd is an external one");
-  auto listed = co_await member_->member_list({.linearizable = true}, etcd::Credentials::board());
+  auto listed = co_await etcd_.cluster.member_list({.linearizable = true});
   if (!listed) co_return std::unexpected(from_etcd(listed.error()));
   co_return std::move(listed->members);
+}
+
+Task<kube::Outcome<std::vector<etcd::MemberInfo>>> ProvisioningService::member_boards() const {
+  if (etcd_.member == nullptr && CO_TRY(co_await boards_of(BoardRole::etcd)).empty())
+    co_return refuse(501, "NotImplemented",
+                     "the external etcd does not run on boards of this cluster; change its members "
+                     "with etcdctl");
+  co_return co_await members();
+}
+
+Task<kube::Outcome<std::vector<protocol::BoardRecord>>> ProvisioningService::boards_of(
+    BoardRole role) const {
+  auto records = co_await read_board_records(&etcd_.store, RecordRead::linearizable);
+  if (!records) co_return refuse(503, "ServiceUnavailable", records.error().message);
+  std::erase_if(*records, [&](const protocol::BoardRecord& each) { return each.role != role; });
+  co_return std::move(*records);
 }
 
 // --- certificates ---
@@ -296,10 +311,10 @@ Task<ProvisioningService::Document> ProvisioningService::sign_all(std::vector<Or
 }
 
 Task<ProvisioningService::Document> ProvisioningService::sign(Asked asked) {
-  // Boards of an external etcd are no members; they renew what they have, and tokens bring in none.
+  // The boards of API servers with an external etcd are no members; they renew what they have.
   std::optional<NamesOfOthers> others;
-  if (asked.by_token || (asked.by_itself && member_ != nullptr)) {
-    auto listed = CO_TRY(co_await members());
+  if (asked.by_token || (asked.by_itself && etcd_.member != nullptr)) {
+    auto listed = CO_TRY(co_await member_boards());
     CO_TRY(asked.by_token ? refuse_taken(listed, asked.board)
                           : require_member(listed, asked.board));
     others.emplace(listed, asked.board, config_.apiserver.options.service_cluster_ip_range);
@@ -317,12 +332,12 @@ Task<ProvisioningService::Document> ProvisioningService::sign(Asked asked) {
 // --- members ---
 
 Task<ProvisioningService::Document> ProvisioningService::add(Asked asked) {
-  auto listed = co_await members();
+  auto listed = co_await member_boards();
   if (!listed) co_return std::unexpected(listed.error());
   if (asked.by_itself) {
     CO_TRY(require_member(*listed, asked.board));
   }
-  if (std::ranges::contains(CO_TRY(co_await workers()), asked.board,
+  if (std::ranges::contains(CO_TRY(co_await boards_of(BoardRole::worker)), asked.board,
                             &protocol::BoardRecord::name)) {
     co_return refuse(409, "AlreadyExists",
                      std::format("\"{}\" is a worker: expected another name", asked.board));
@@ -341,8 +356,7 @@ Task<ProvisioningService::Document> ProvisioningService::add(Asked asked) {
     if (same) self = member.id;
   }
   if (self == 0) {
-    auto added = co_await member_->member_add({.peer_urls = urls, .is_learner = true},
-                                              etcd::Credentials::board());
+    auto added = co_await etcd_.cluster.member_add({.peer_urls = urls, .is_learner = true});
     if (!added) co_return std::unexpected(from_etcd(added.error()));
     self = added->member.id;
     *listed = std::move(added->members);
@@ -362,6 +376,12 @@ Task<ProvisioningService::Document> ProvisioningService::add(Asked asked) {
 }
 
 Task<ProvisioningService::Document> ProvisioningService::remove(Asked asked) {
+  const auto servers = CO_TRY(co_await boards_of(BoardRole::apiserver));
+  if (std::ranges::contains(servers, asked.board, &protocol::BoardRecord::name)) {
+    const Result<> erased = co_await erase_board_record(&etcd_.store, asked.board);
+    if (!erased) co_return refuse(503, "ServiceUnavailable", erased.error().message);
+    co_return json::Value(json::Object{{"apiserver", true}});
+  }
   auto listed = CO_TRY(co_await members());
   std::string names;
   const etcd::MemberInfo* found = nullptr;
@@ -372,7 +392,7 @@ Task<ProvisioningService::Document> ProvisioningService::remove(Asked asked) {
     if (name == asked.board) found = &member;
   }
   if (found == nullptr) {
-    const auto registered = CO_TRY(co_await workers());
+    const auto registered = CO_TRY(co_await boards_of(BoardRole::worker));
     if (std::ranges::contains(registered, asked.board, &protocol::BoardRecord::name))
       co_return co_await remove_worker(std::move(asked));
     for (const protocol::BoardRecord& worker : registered)
@@ -381,16 +401,17 @@ Task<ProvisioningService::Document> ProvisioningService::remove(Asked asked) {
                      std::format("no board \"{}\"; the members are {}", asked.board, names));
   }
   const etcd::MemberId id = found->id;
-  auto removed = co_await member_->member_remove({.id = id}, etcd::Credentials::board());
+  if (etcd_.member == nullptr) CO_TRY(co_await member_boards());
+  auto removed = co_await etcd_.cluster.member_remove({.id = id});
   if (!removed) co_return std::unexpected(from_etcd(removed.error()));
   log_.info("removed a member", LogField("board", asked.board), LogField("member", hex(id)),
             LogField("user", asked.user));
   // A member that has removed itself cannot write. A record that stays only names the role of the
   // next board with this name.
-  if (id != member_->id()) {
-    const auto records = co_await read_board_records(member_, RecordRead::serializable);
+  if (etcd_.member == nullptr || id != etcd_.member->id()) {
+    const auto records = co_await read_board_records(&etcd_.store, RecordRead::serializable);
     if (records && std::ranges::contains(*records, asked.board, &protocol::BoardRecord::name))
-      std::ignore = co_await erase_board_record(member_, asked.board);
+      std::ignore = co_await erase_board_record(&etcd_.store, asked.board);
   }
   json::Array left;
   for (const etcd::MemberInfo& member : removed->members)

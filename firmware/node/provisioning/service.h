@@ -5,7 +5,8 @@
 //     -> {"certificates": {"etcd-peer": PEM, ...}, "authorities": {"ca": PEM, "etcd-ca": PEM}}
 //   add_member  {"peerURLs": [...]} -> {"id": "8e9e05c52164694d", "initialCluster": ...,
 //                "encryption": what encryption-provider-config names, if it names one}
-//   remove      -> {"id": ..., "members": [NAME, ...]}; for a worker, {"worker": true}
+//   remove      -> {"id": ..., "members": [NAME, ...]}; for a worker, {"worker": true};
+//                  for the board of an API server with an external etcd, {"apiserver": true}
 //
 // It also serves worker_services.h, in service_workers.cpp.
 //
@@ -27,9 +28,15 @@ namespace tripod::node {
 
 class ProvisioningService final : public apiserver::Extension {
  public:
-  /// `member` is null with an external etcd. What is given outlives the service; `api` speaks for
-  /// this board, to the API server that it extends.
-  ProvisioningService(const Config& config, const Authorities& authorities, etcd::Member* member,
+  struct Etcd {
+    etcd::Client& store;
+    etcd::ClusterClient& cluster;
+    const etcd::Member* member = nullptr;  // null with an external etcd
+  };
+
+  /// What is given outlives the service; `api` speaks for this board, to the API server that it
+  /// extends.
+  ProvisioningService(const Config& config, const Authorities& authorities, Etcd etcd,
                       kube::Client& api, os::World world);
 
   Task<Answer> answer(Request request) override;
@@ -63,8 +70,12 @@ class ProvisioningService final : public apiserver::Extension {
   Task<Document> sign_all(std::vector<Order> orders);
   Task<Document> add(Asked asked);
   Task<Document> remove(Asked asked);
-  /// As a majority knows them now; 501 with an external etcd.
+  /// As a majority knows them now.
   Task<kube::Outcome<std::vector<etcd::MemberInfo>>> members() const;
+  /// The same, but 501 unless they are boards of this cluster.
+  Task<kube::Outcome<std::vector<etcd::MemberInfo>>> member_boards() const;
+  /// As a majority knows them now.
+  Task<kube::Outcome<std::vector<protocol::BoardRecord>>> boards_of(BoardRole role) const;
   Task<Document> elsewhere();
   std::vector<std::string> own_api_names() const;
 
@@ -75,14 +86,12 @@ class ProvisioningService final : public apiserver::Extension {
   /// Whether clients may expect the API, a console or a member under this name.
   Task<kube::Outcome<bool>> is_reserved(std::string name) const;
   Task<Document> remove_worker(Asked asked);
-  /// As a majority knows them now; none with an external etcd.
-  Task<kube::Outcome<std::vector<protocol::BoardRecord>>> workers() const;
   /// 404 unless that worker is registered.
   Task<kube::Outcome<protocol::BoardRecord>> find_worker(std::string name) const;
 
   const Config& config_;
   const Authorities& authorities_;
-  etcd::Member* member_;
+  Etcd etcd_;
   kube::Client& api_;
   os::World world_;
   Logger log_;

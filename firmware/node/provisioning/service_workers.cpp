@@ -44,18 +44,9 @@ std::unexpected<kube::StatusError> try_later(std::string_view why) {
 
 }  // namespace
 
-Task<kube::Outcome<std::vector<protocol::BoardRecord>>> ProvisioningService::workers() const {
-  if (member_ == nullptr) co_return std::vector<protocol::BoardRecord>();
-  auto records = co_await read_board_records(member_, RecordRead::linearizable);
-  if (!records) co_return try_later(records.error().message);
-  std::erase_if(*records,
-                [](const protocol::BoardRecord& each) { return each.role != BoardRole::worker; });
-  co_return std::move(*records);
-}
-
 Task<kube::Outcome<protocol::BoardRecord>> ProvisioningService::find_worker(
     std::string name) const {
-  const auto all = CO_TRY(co_await workers());
+  const auto all = CO_TRY(co_await boards_of(BoardRole::worker));
   const auto found = std::ranges::find(all, name, &protocol::BoardRecord::name);
   if (found != all.end()) co_return *found;
   co_return std::unexpected(kube::errors::generic(
@@ -66,7 +57,7 @@ Task<kube::Outcome<protocol::BoardRecord>> ProvisioningService::find_worker(
 
 Task<ProvisioningService::Document> ProvisioningService::list_workers(Asked asked) {
   if (!asked.by_administrator) co_return only_for_administrators();
-  const auto all = CO_TRY(co_await workers());
+  const auto all = CO_TRY(co_await boards_of(BoardRole::worker));
   co_return json::Value(json::Object{{"workers", json::write_fields(all)}});
 }
 
@@ -79,7 +70,10 @@ Task<ProvisioningService::Document> ProvisioningService::add_worker(Asked asked)
   }
   const auto listed = CO_TRY(co_await members());
   const NamesOfOthers taken(listed, "", config_.apiserver.options.service_cluster_ip_range);
+  const auto servers = CO_TRY(co_await boards_of(BoardRole::apiserver));
   if (taken.contains(asked.board) || taken.contains(address) ||
+      std::ranges::contains(servers, asked.board, &protocol::BoardRecord::name) ||
+      std::ranges::contains(servers, address, &protocol::BoardRecord::address) ||
       std::ranges::contains(shared_names(config_), address)) {
     co_return std::unexpected(kube::errors::generic(
         409, "AlreadyExists",
@@ -88,8 +82,8 @@ Task<ProvisioningService::Document> ProvisioningService::add_worker(Asked asked)
   }
   const auto bound = co_await api_.create(cluster_role_bindings, {}, network_binding(asked.board));
   if (!bound && !bound.error().already_exists()) co_return try_later(bound.error().message);
-  const Result<> written =
-      co_await write_board_record(member_, {asked.board, BoardRole::worker, address});
+  const Result<> written = co_await write_board_record(&etcd_.store, config_.board_role(),
+                                                       {asked.board, BoardRole::worker, address});
   if (!written) co_return try_later(written.error().message);
   log_.info("added a worker", LogField("board", asked.board), LogField("user", asked.user));
   co_return json::Value(json::Object());
@@ -97,15 +91,20 @@ Task<ProvisioningService::Document> ProvisioningService::add_worker(Asked asked)
 
 Task<ProvisioningService::Document> ProvisioningService::check_worker(Asked asked) {
   const protocol::BoardRecord worker = CO_TRY(co_await find_worker(asked.board));
-  co_return json::Value(json::Object{{"clusterID", std::format("{:016x}", member_->cluster_id())},
-                                     {"address", worker.address}});
+  const auto listed = co_await etcd_.cluster.member_list({.linearizable = true});
+  if (!listed) co_return try_later(listed.error().message);
+  co_return json::Value(
+      json::Object{{"clusterID", std::format("{:016x}", listed->header.cluster_id)},
+                   {"address", worker.address}});
 }
 
 Task<kube::Outcome<bool>> ProvisioningService::is_reserved(std::string name) const {
   const auto listed = CO_TRY(co_await members());
   const NamesOfOthers taken(listed, "", config_.apiserver.options.service_cluster_ip_range);
-  const std::vector<std::string> api_names = own_api_names();
+  std::vector<std::string> api_names = own_api_names();
   if (api_names.empty()) co_return try_later("the API server's certificate cannot be read");
+  for (const protocol::BoardRecord& server : CO_TRY(co_await boards_of(BoardRole::apiserver)))
+    api_names.push_back(server.name);
   // A search domain completes "tripod" to the console's name.
   co_return name == "localhost" || name == "tripod" || taken.contains(name) ||
       std::ranges::contains(api_names, pki::comparable(name), pki::comparable);
@@ -147,7 +146,7 @@ Task<ProvisioningService::Document> ProvisioningService::remove_worker(Asked ask
   const auto unbound =
       co_await api_.remove(cluster_role_bindings, {}, network_binding_name(asked.board));
   if (!unbound && !unbound.error().is_not_found()) co_return try_later(unbound.error().message);
-  const Result<> erased = co_await erase_board_record(member_, asked.board);
+  const Result<> erased = co_await erase_board_record(&etcd_.store, asked.board);
   if (!erased) co_return try_later(erased.error().message);
   log_.info("removed a worker", LogField("board", asked.board), LogField("user", asked.user));
   co_return json::Value(json::Object{{"worker", true}});

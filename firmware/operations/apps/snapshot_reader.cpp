@@ -38,7 +38,7 @@ Task<Result<>> read_members_settings(Context* context, const Cluster* cluster,
                                      apps::Snapshot* snapshot) {
   std::map<node::Role, std::vector<std::string>> holders;
   for (const Board& board : cluster->boards) {
-    if (!board.is_ready() || board.is_removed || board.role != BoardRole::member) continue;
+    if (!board.is_ready() || board.is_removed || !protocol::serves_api(board.role)) continue;
     const Profile profile = CO_TRY(co_await async::with_timeout(
         context->world.clock, status_timeout, fetch_profile(context, board)));
     const node::Config config = CO_TRY(profile.config());

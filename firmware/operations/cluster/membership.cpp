@@ -11,6 +11,7 @@
 #include "firmware/etcd/api/errors.h"
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/cluster/drain.h"
+#include "firmware/operations/cluster/external_topology.h"
 #include "firmware/operations/cluster/membership_plan.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
@@ -21,18 +22,22 @@
 namespace tripod::operations {
 namespace {
 
-/// A board that has settings keeps them. A blank one gets those of `model`.
+/// A board that has settings keeps them. A blank one gets those of another voter.
 Task<Result<Profile>> profile_for(Context* context, const Cluster* cluster, Member member,
-                                  Board target, Board model) {
+                                  Board target) {
   if (!target.name.empty()) {
     Profile own = CO_TRY(co_await fetch_profile(context, target));
     if (own.config()) co_return own;
   }
   const Authorities authorities = CO_TRY(co_await find_authorities(context, cluster));
+  Board model = *cluster->ready_board(member.name);
+  for (const Board& board : cluster->boards) {
+    const bool suits = board.is_ready() && protocol::votes(board.role) && board.name != member.name;
+    if (suits && !protocol::votes(model.role)) model = board;
+  }
   Profile other = CO_TRY(co_await fetch_profile(context, model));
   const node::Config config = CO_TRY(other.config());
-  if (!config.has(node::Role::etcd))
-    co_return refuse("{} has no etcd member of its own", model.name);
+  if (!config.has(node::Role::etcd)) co_return refuse("no other board with etcd is ready");
   member.peer_url = rename_in(config.etcd.options.initial_advertise_peer_urls[0],
                               {{model.address, member.address}});
   co_return derive_profile(*context, std::move(other), member, authorities);
@@ -64,7 +69,7 @@ Task<Result<>> rejoin(Context* context, const Cluster* cluster, Member member, B
                       const JoinOptions* options) {
   const Session session = CO_TRY(cluster->api(*context, member.name));
   const Board model = *cluster->ready_board(member.name);
-  Profile profile = CO_TRY(co_await profile_for(context, cluster, member, target, model));
+  Profile profile = CO_TRY(co_await profile_for(context, cluster, member, target));
   const std::string pin = CO_TRY(pin_for_joining(session, target, profile));
   const JoinLines lines =
       CO_TRY(co_await create_join_token(context, session, "for " + member.name, pin));
@@ -99,6 +104,10 @@ namespace {
 /// What rejoin() and add_workers() refuse before they claim the board.
 Task<Result<>> check_join_settings(Context* context, const Cluster* cluster, Member member,
                                    Board target, TextList settings) {
+  if (member.role == BoardRole::apiserver) {
+    Profile profile = CO_TRY(co_await profile_for_api_server(context, cluster, member, target));
+    co_return assign_all(*context, profile, settings);
+  }
   const Board model = *cluster->ready_board(member.name);
   if (member.role == BoardRole::worker) {
     const Profile profile = CO_TRY(co_await fetch_profile(context, model));
@@ -106,7 +115,7 @@ Task<Result<>> check_join_settings(Context* context, const Cluster* cluster, Mem
     co_return check_worker_address(config, member.address);
   }
   const Session session = CO_TRY(api_of(*context, model));
-  Profile profile = CO_TRY(co_await profile_for(context, cluster, member, target, model));
+  Profile profile = CO_TRY(co_await profile_for(context, cluster, member, target));
   CO_TRY(pin_for_joining(session, target, profile));
   co_return assign_all(*context, profile, settings);
 }
@@ -128,17 +137,21 @@ Command join_board(Context* context, const Cluster* cluster, Member member, bool
         (co_await foresee_pauses(context, cluster, TextList(1, member.name), options.drain)).plan);
   if (dry_run) co_return dry_run_output(planned.plan);
   CO_TRY(co_await context->confirm(planned.plan));
-  if (member.role != BoardRole::worker)
+  if (protocol::votes(member.role))
     CO_TRY(co_await recheck_spare_vote(context, target, options.overrides));
   context->console.expect_steps(1);
   context->begin_step(std::format("Joining {} to the cluster", member.name));
   auto joining =
       member.role == BoardRole::worker
           ? add_workers(context, cluster, {{member, target}}, options.settings, options.drain)
+      : member.role == BoardRole::apiserver
+          ? add_api_server(context, cluster, member, target, &options)
           : rejoin(context, cluster, member, target, &options);
   CO_TRY(co_await std::move(joining));
+  if (member.role == BoardRole::etcd) CO_TRY(co_await update_etcd_servers(context));
   const std::string_view role = name_of_role(member.role);
-  const std::string message = std::format("{} is a {} and ready", member.name, role);
+  const std::string message =
+      std::format("{} is {} and ready", member.name, describe_role(member.role));
   co_return Output{message + "\n", json::Object{{"message", message},
                                                 {"name", member.name},
                                                 {"address", member.address},
@@ -203,6 +216,8 @@ Task<Result<json::Value>> remove_once_counted(Context* context, const Cluster* c
 
 std::string describe_removal(const std::string& name, const json::Value& removed) {
   if (json::get_bool(removed, "worker")) return name + ": no longer a worker\n";
+  if (json::get_bool(removed, "apiserver"))
+    return name + ": no longer a board of the cluster. If it starts again, it serves again.\n";
   std::vector<std::string_view> members;
   for (const json::Value& member : json::items_of(removed, "members"))
     members.push_back(json::as_string(member));
@@ -234,6 +249,7 @@ Command board_remove(Context* context, protocol::RemoveBoard request) {
   const auto member = co_await remove_once_counted(context, &cluster, session, name);
   if (!member && member.error() != ErrorCode::not_found) co_return with_remedy(member.error());
   const bool was_worker = member && json::get_bool(*member, "worker");
+  const bool was_voter = member && !was_worker && !json::get_bool(*member, "apiserver");
   if (member)
     context->begin_work("removal", {name + " is removed, but may still be listed as a Node",
                                     {},
@@ -248,15 +264,15 @@ Command board_remove(Context* context, protocol::RemoveBoard request) {
   Output output{member ? describe_removal(name, *member) : ""};
   if (node_deleted) output.text += name + ": Node deleted\n";
   if (was_worker && running.answers()) output.text += "Its server stops.\n";
-  if (member && !was_worker)
-    output.text += "Its server stops and does not start again with its data.\n";
+  if (was_voter && cluster.is_external()) CO_TRY(co_await update_etcd_servers(context));
+  if (was_voter) output.text += "Its server stops and does not start again with its data.\n";
   if (member) {
     output.text += "Its certificates stay valid until they expire.\n";
     output.remedies = {remedy::replace_board(name).after("to add it again"),
                        remedy::rotate_authorities().after("if it was stolen")};
   }
   output.json = json::Object{{"name", name},
-                             {"memberRemoved", member && !was_worker},
+                             {"memberRemoved", was_voter},
                              {"workerRemoved", was_worker},
                              {"nodeDeleted", node_deleted},
                              {"message", trim(output.text)}};
@@ -269,7 +285,7 @@ Command board_add(Context* context, protocol::AddBoard request) {
       CO_TRY(co_await find_or_lock_cluster(context, request.dry_run, Browse::always));
   const Member added = CO_TRY(board_to_add(cluster, request));
   const std::size_t voters = cluster.members.size();
-  if (added.role != BoardRole::worker && voters % 2 == 1)
+  if (protocol::votes(added.role) && voters % 2 == 1)
     context->warn(
         std::format("{} boards that vote survive no more failures than {}", voters + 1, voters));
   const auto spare = std::ranges::find(cluster.spares, added.address, &Board::host);

@@ -30,34 +30,69 @@ Result<Board> only_spare(const Cluster& cluster, const std::optional<TextList>& 
   return spares[0];
 }
 
+Result<> check_topology_has(const Cluster& cluster, BoardRole role) {
+  if (role == BoardRole::worker) return {};
+  const auto has_role = [&](BoardRole other) {
+    return std::ranges::contains(cluster.boards, other, &Board::role);
+  };
+  if (protocol::is_of_external_topology(role) && !cluster.is_external())
+    return refuse({.field = "role"},
+                  "the role {} is for the external topology; this cluster's is "
+                  "stacked, with the roles member, witness and worker",
+                  name_of_role(role));
+  if (role == BoardRole::etcd && cluster.has_foreign_etcd())
+    return refuse({.field = "role"},
+                  "the external etcd does not run on boards; change its members with etcdctl");
+  if (!protocol::is_of_external_topology(role) && cluster.is_external() &&
+      !has_role(BoardRole::member))
+    return refuse({.field = "role"},
+                  "the role {} is for the stacked topology; this cluster's is "
+                  "external, with the roles etcd, apiserver and worker",
+                  name_of_role(role));
+  return {};
+}
+
+/// Three voters and two API servers are the least that survive the loss of a board.
+BoardRole usual_role(const Cluster& cluster) {
+  const bool lacks_voter = cluster.members.size() < 3 && !cluster.has_foreign_etcd();
+  if (!cluster.is_external()) return lacks_voter ? BoardRole::member : BoardRole::worker;
+  if (lacks_voter) return BoardRole::etcd;
+  return std::ranges::count_if(cluster.boards, protocol::serves_api, &Board::role) < 2
+             ? BoardRole::apiserver
+             : BoardRole::worker;
+}
+
 Result<> check_role(const TextList& settings, const Cluster& cluster, const Member& member,
                     const Board& target) {
   const bool is_worker = member.role == BoardRole::worker;
   const auto known = std::ranges::find(cluster.boards, member.name, &Board::name);
   if (known != cluster.boards.end() &&
-      (known->answers() ? known->role != member.role : known->is_worker() != is_worker)) {
+      (known->answers() || protocol::is_of_external_topology(known->role)
+           ? known->role != member.role
+           : known->is_worker() != is_worker)) {
     const Remedy first =
         known->answers() ? remedy::reset_board(member.name) : remedy::remove_board(member.name);
-    return refuse({.field = "role", .remedies = {first}},
-                  "{} is a {}; to make it a {}, {} it first", member.name,
-                  name_of_role(known->role), name_of_role(member.role),
+    return refuse({.field = "role", .remedies = {first}}, "{} is {}; to make it {}, {} it first",
+                  member.name, describe_role(known->role), describe_role(member.role),
                   known->answers() ? "erase" : "remove");
   }
   if (member.role == BoardRole::member) return {};
   TRY(check_knows_workers(target));
   for (const Board& board : cluster.boards) TRY(check_knows_workers(board));
-  if (!is_worker) return {};
-  if (!kube::is_dns1123_label(member.name))
+  if (protocol::is_of_external_topology(member.role)) TRY(check_knows_external_topology(target));
+  for (const std::string& argument : settings) {
+    if (!is_for_role(member.role, argument))
+      return refuse("{}: {} has no such setting", argument.substr(0, argument.find('=')),
+                    describe_role(member.role));
+  }
+  if (protocol::votes(member.role)) return {};
+  if (is_worker && !kube::is_dns1123_label(member.name))
     return refuse({.field = "NAME"},
                   "the name of a worker has only lower-case letters, digits and '-'");
   for (const Board& board : cluster.boards) {
     if (board.address == member.address && board.name != member.name)
       return refuse({.field = "address"}, "{} belongs to {}; expected a free address",
                     member.address, board.name);
-  }
-  for (const std::string& argument : settings) {
-    if (!is_for_workers(argument))
-      return refuse("{}: a worker has no such setting", argument.substr(0, argument.find('=')));
   }
   return {};
 }
@@ -102,12 +137,21 @@ Loss loss_of_board(const std::string& name, std::string text) {
   return {.kind = LossKind::board_data, .subject = name, .board = name, .text = std::move(text)};
 }
 
+Pause restart_for_etcd_servers() {
+  return {.kind = PauseKind::server,
+          .text = "each API server in turn, if it needs a new list of etcd's members"};
+}
+
 /// For a board that has the name already.
 Plan plan_joining_anew(const Cluster& cluster, const Board& board) {
   const std::string& name = board.name;
   Plan plan{.pauses = {{PauseKind::server, name, false, "the server of " + name}}};
   if (board.is_worker()) {
     plan.action = name + " gets a new certificate, and works for this cluster. Its volumes stay.";
+    return plan;
+  }
+  if (board.role == BoardRole::apiserver) {
+    plan.action = name + " starts again with its settings. Its volumes stay.";
     return plan;
   }
   plan.action = name + " sets its etcd data aside and gets a new copy. Its volumes stay.";
@@ -129,10 +173,9 @@ Plan plan_joining_anew(const Cluster& cluster, const Board& board) {
 
 Result<Member> board_to_add(const Cluster& cluster, const protocol::AddBoard& request) {
   const Board spare = TRY(only_spare(cluster, request.with));
-  const BoardRole usual = cluster.members.size() < 3 ? BoardRole::member : BoardRole::worker;
   Member added{.name = request.name.value_or(""),
                .address = request.address.value_or(spare.host),
-               .role = request.role.value_or(usual)};
+               .role = request.role.value_or(usual_role(cluster))};
   TRY(check_board_address(added.address));
   const auto begun = std::ranges::find(cluster.boards, added.address, &Board::address);
   if (spare.has_node_certificate && added.role == BoardRole::worker &&
@@ -142,7 +185,7 @@ Result<Member> board_to_add(const Cluster& cluster, const protocol::AddBoard& re
     return added;
   }
   for (int number = 1; !request.name; ++number) {
-    added.name = std::format("board-{}", number);
+    added.name = std::format("{}-{}", added.role == BoardRole::etcd ? "etcd" : "board", number);
     if (!std::ranges::contains(cluster.boards, added.name, &Board::name)) break;
   }
   if (!kube::is_dns1123_label(added.name))
@@ -183,12 +226,16 @@ Result<Member> member_to_replace(const Cluster& cluster, const protocol::Replace
 
 Result<JoinPlan> plan_join(const Cluster& cluster, const Member& member, bool is_new,
                            const JoinOptions& options) {
-  if (cluster.ready_board(member.name) == nullptr)
+  TRY(check_topology_has(cluster, member.role));
+  const bool is_first_server = member.role == BoardRole::apiserver && cluster.has_quorum();
+  if (cluster.ready_board(member.name) == nullptr && !is_first_server) {
+    const bool can_recover = !cluster.has_quorum() && !cluster.has_foreign_etcd();
     return refuse({.remedies = {remedy::advice("start the other boards"),
-                                remedy::recover().after("if they are lost")}},
-                  "no other board is ready");
-  const bool votes = member.role != BoardRole::worker;
-  if (votes) {
+                                can_recover ? remedy::recover().after("if they are lost")
+                                            : remedy::show_status()}},
+                  "no other board is ready{}", cluster.is_external() ? " to serve the API" : "");
+  }
+  if (protocol::votes(member.role)) {
     TRY(cluster.check_spare_vote(member.name, options.overrides));
     TRY(check_quorum_after_removal(cluster, member.name));
     if (!options.overrides.may_skip_absent_boards()) TRY(check_others_connected(cluster, member));
@@ -197,8 +244,13 @@ Result<JoinPlan> plan_join(const Cluster& cluster, const Member& member, bool is
   TRY(check_role(options.settings, cluster, member, target));
   if (!target.name.empty()) return JoinPlan{target, plan_joining_anew(cluster, target)};
 
-  Plan plan{.action = std::format("{} at {} will be {}. It is a {}.", member.name, member.address,
-                                  describe(target), name_of_role(member.role))};
+  Plan plan{.action = std::format("{} at {} will be {}. It is {}.", member.name, member.address,
+                                  describe(target), describe_role(member.role))};
+  if (member.role == BoardRole::etcd) plan.pauses.push_back(restart_for_etcd_servers());
+  if (member.role == BoardRole::apiserver && cluster.ready_board(member.name) == nullptr)
+    plan.notes.emplace_back(
+        "If no other API server's board answers, it gets the settings in the folder of the keys, "
+        "which lack later changes. Compare them afterwards.");
   if (!is_new) {
     plan.losses.push_back(loss_of_board(member.name, "the data of the old " + member.name));
     plan.notes.emplace_back(
@@ -211,6 +263,10 @@ Result<Plan> plan_removal(const Cluster& cluster, const std::string& name, Overr
   TRY(cluster.check_member_remains(name, overrides));
   TRY(check_quorum_after_removal(cluster, name));
   const Board board = cluster.find(name).value_or(Board());
+  if (board.role == BoardRole::apiserver)
+    return refuse({.remedies = {remedy::reset_board(name),
+                                remedy::shut_down(name).after("or, to keep its files, first")}},
+                  "{} runs, and would go on serving with its certificate for etcd", name);
   Plan plan{.action = std::format("This removes {} from the cluster.", name)};
   plan.losses.push_back(
       loss_of_board(name, "the data of " + name + ", which cannot join with them"));
@@ -218,6 +274,8 @@ Result<Plan> plan_removal(const Cluster& cluster, const std::string& name, Overr
     plan.pauses.push_back({PauseKind::server, name, true, "the server of " + name});
   if (!cluster.check_member_remains(name, {}))
     plan.pauses.push_back({PauseKind::api, "", true, "the Kubernetes API"});
+  if (cluster.is_external() && std::ranges::contains(cluster.members, name, &Member::name))
+    plan.pauses.push_back(restart_for_etcd_servers());
   if (board.is_ready())
     plan.notes.push_back(name +
                          " is running, and is removed without a drain. Erasing it instead "

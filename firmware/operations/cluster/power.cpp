@@ -7,6 +7,7 @@
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/cluster/drain.h"
+#include "firmware/operations/cluster/external_topology.h"
 #include "firmware/operations/cluster/membership.h"
 #include "firmware/operations/cluster/power_plan.h"
 #include "firmware/operations/cluster/tokens.h"
@@ -282,6 +283,7 @@ Command board_reset(Context* context, protocol::ResetBoard request) {
     return seen.name.empty() && (seen.answers() || board.is_card());
   }));
   CO_TRY(co_await check_not_interrupted());
+  if (board.role == BoardRole::etcd) CO_TRY(co_await update_etcd_servers(context));
   co_return Output{board.label() + " is reset, and can be added again as a blank board\n"};
 }
 

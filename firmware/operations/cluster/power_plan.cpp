@@ -49,7 +49,7 @@ Result<std::vector<Board>> choose_boards_to_stop(const Cluster& cluster, const T
 bool is_needed_for_api(const Cluster& cluster, const Board& board) {
   if (!board.is_ready() || board.is_worker()) return false;
   const Board* other = cluster.ready_board(board.name);
-  return other == nullptr || other->role != BoardRole::member ||
+  return other == nullptr || !protocol::serves_api(other->role) ||
          !cluster.check_spare_vote(board.name, {});
 }
 
@@ -90,10 +90,17 @@ bool holds_its_name(const Cluster& cluster, const Board& board) {
 }
 
 Result<Plan> plan_reset(const Cluster& cluster, const Board& board, Overrides overrides) {
-  const bool is_alone = !board.name.empty() && cluster.ready_board(board.name) == nullptr;
-  if (is_alone && board.is_worker() && !overrides.may_skip_removal())
-    return refuse({.override_flag = "force"}, "no member is ready to remove {}", board.name);
-  if (is_alone && !board.is_worker() && !overrides.may_lose_last_member())
+  const bool votes = protocol::votes(board.role);
+  const auto is_other_voter = [&](const Board& other) {
+    return other.is_ready() && protocol::votes(other.role) && other.name != board.name;
+  };
+  const bool is_alone =
+      !board.name.empty() && (cluster.ready_board(board.name) == nullptr ||
+                              (votes && std::ranges::none_of(cluster.boards, is_other_voter)));
+  if (is_alone && !votes && !overrides.may_skip_removal())
+    return refuse({.override_flag = "force"}, "no other API server is ready to remove {}",
+                  board.name);
+  if (is_alone && votes && !overrides.may_lose_last_member())
     return refuse({.override_flag = "force"},
                   "no other board is ready, so {} may have the last copy of the cluster's data",
                   board.name);
@@ -112,7 +119,7 @@ Result<Plan> plan_reset(const Cluster& cluster, const Board& board, Overrides ov
   plan.pauses.push_back({PauseKind::board, board.label(), true, board.label()});
   if (board.is_worker()) return plan;
   const bool ends_quorum =
-      is_alone || (needs_spare_vote && !cluster.check_spare_vote(board.name, {}));
+      votes && (is_alone || (needs_spare_vote && !cluster.check_spare_vote(board.name, {})));
   if (ends_quorum) {
     plan.losses.push_back(
         {.kind = LossKind::cluster_state,

@@ -5,6 +5,7 @@
 #include "firmware/admin/changes/profiles.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/volume_api.h"
+#include "firmware/operations/cluster/external_topology.h"
 #include "firmware/operations/cluster/membership.h"
 #include "firmware/operations/cluster/recovery_plan.h"
 #include "firmware/operations/operations.h"
@@ -25,7 +26,8 @@ bool is_recovering(const Board& board) {
 Task<Result<DataPositions>> read_positions(Context* context, const Cluster* cluster) {
   DataPositions positions;
   for (const Board& board : cluster->boards) {
-    if (board.is_worker() || !board.status.has(protocol::Capability::data_position)) continue;
+    if (!protocol::votes(board.role) || !board.status.has(protocol::Capability::data_position))
+      continue;
     // A server that is starting has its files locked for a moment.
     const auto answer = co_await retry(context, std::chrono::seconds(10), [&] {
       return call(context, board, "GET /v1/position", nullptr, std::chrono::minutes(1));
@@ -57,7 +59,7 @@ Task<Result<Board>> set_force(Context* context, Board board, std::vector<Member>
 Task<Result<>> check_none_came_back(Context* context, const Cluster* cluster, std::string host) {
   const Cluster later = co_await survey(context, Browse::never, {std::move(host)});
   for (const Board& board : later.boards) {
-    if (!board.answers() || board.is_worker()) continue;
+    if (!board.answers() || !protocol::votes(board.role)) continue;
     const auto before = cluster->find(board.label());
     if (!before || board.has_leader())
       co_return refuse({.remedies = {remedy::show_status()}},
@@ -75,6 +77,10 @@ bool has_tried_to_start(const Board& board) {
 Task<Result<Board>> go_on_alone(Context* context, const Cluster* cluster, RecoveryPlan recovery) {
   Board survivor = std::move(recovery.survivor);
   CO_TRY(co_await check_none_came_back(context, cluster, survivor.host));
+  if (cluster->is_external()) {
+    CO_TRY(co_await restart_api_servers(context, survivor.host));
+    CO_TRY(co_await check_none_came_back(context, cluster, survivor.host));
+  }
   context->begin_step(std::format("Restarting the cluster from {}", survivor.name));
   // An earlier recovery that never got that far must not go on alone later.
   for (const Board& other : cluster->boards) {
@@ -109,8 +115,8 @@ Cluster without_replaced_boards(Cluster cluster, const std::vector<Member>& memb
 std::vector<Member> at_present_addresses(std::vector<Member> members, const Cluster& cluster) {
   for (Member& member : members) {
     const Result<Board> board = cluster.find_member(member);
-    if (!board || board->is_worker() || board->address.empty() || is_recovering(*board) ||
-        !board->prefix_of(member.address).empty())
+    if (!board || !protocol::votes(board->role) || board->address.empty() ||
+        is_recovering(*board) || !board->prefix_of(member.address).empty())
       continue;
     member.peer_url = rename_in(member.peer_url, {{member.address, board->address}});
     member.address = board->address;
@@ -200,6 +206,7 @@ Command finish_recovery(Context* context, Board survivor, protocol::Recover requ
   const JoinOptions options{.spares = {request.with}};
   context->begin_step("Looking for blank boards");
   const auto recorded = parse_members(survivor.status.initial_cluster);
+  if (!request.dry_run) CO_TRY(co_await wait_for_api_server(context, survivor));
   const Cluster cluster =
       without_replaced_boards(CO_TRY(co_await find_cluster(context, Browse::always)), recorded);
   const auto members = at_present_addresses(recorded, cluster);
@@ -235,6 +242,7 @@ Command finish_recovery(Context* context, Board survivor, protocol::Recover requ
   context->begin_step("Finishing the recovery");
   survivor = CO_TRY(co_await set_force(context, survivor, members, false));
   CO_TRY(co_await wait_ready(context, survivor));
+  if (cluster.is_external()) CO_TRY(co_await update_etcd_servers(context));
   co_return Output{
       std::format("recovered from {}: {} members are ready\n", survivor.name, members.size())};
 }

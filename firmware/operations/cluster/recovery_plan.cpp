@@ -210,9 +210,12 @@ std::string writes_only_on(const Candidate& other, const Candidate& survivor) {
 Result<RecoveryPlan> plan_recovery(const Cluster& cluster, const DataPositions& positions,
                                    const std::optional<std::string>& named) {
   CHECK(!cluster.has_quorum());
+  if (cluster.has_foreign_etcd())
+    return refuse({.remedies = {remedy::advice("follow etcd's own disaster recovery")}},
+                  "the external etcd does not run on boards, so tripod cannot recover it");
   std::vector<Candidate> all;
   for (const Board& board : cluster.boards) {
-    if (!board.is_worker()) all.push_back(candidate_of(board, positions));
+    if (protocol::votes(board.role)) all.push_back(candidate_of(board, positions));
   }
   const Candidate& survivor = *TRY(named ? choose_named(all, cluster, *named) : choose_newest(all));
   const std::string& name = survivor.board->label();
@@ -228,6 +231,9 @@ Result<RecoveryPlan> plan_recovery(const Cluster& cluster, const DataPositions& 
   plan.pauses.push_back({.kind = PauseKind::server,
                          .subject = name,
                          .text = std::format("the server of {}, while it restarts", name)});
+  if (cluster.is_external())
+    plan.pauses.push_back(
+        {.kind = PauseKind::server, .text = "the API servers, which restart to drop their caches"});
   if (survivor.copy == Copy::outvoted_state)
     plan.notes.emplace_back("Some objects may have wrong values. Check them afterwards.");
   if (std::ranges::contains(all, Copy::absent, &Candidate::copy))

@@ -15,6 +15,7 @@
 #include "firmware/operations/cluster/keys_plan.h"
 #include "firmware/operations/operations.h"
 #include "firmware/operations/provisioning/steps.h"
+#include "firmware/protocol/requests/settings.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {
@@ -167,6 +168,30 @@ Result<> check_first_step(const Change& change, const Authorities& next) {
                 change.board.name);
 }
 
+/// A rotation reaches only the files that the settings name, and only the boards.
+Result<> check_files_can_rotate(const Cluster& cluster, const node::Config& config) {
+  if (config.identity_files().certificate.empty()) {
+    const std::string stem = std::format("{}/pki/{}/apiserver", config.data_dir, config.name);
+    const protocol::SetConfig name_them{
+        .settings = {"node.tls-cert-file=" + stem + ".crt", "node.tls-key-file=" + stem + ".key",
+                     "node.ca-file=" + config.data_dir + "/pki/ca.crt"},
+        .boards = TextList{config.name}};
+    return refuse({.remedies = {remedy::ready_to_run(name_them, "name those files")}},
+                  "the settings of {} do not name the certificate of its management API, so a "
+                  "rotation would lock it out",
+                  config.name);
+  }
+  if (!cluster.has_foreign_etcd() || !config.etcd_ca_file.empty() ||
+      config.apiserver.etcd_files.authority.empty())
+    return {};
+  return refuse(
+      {.remedies = {remedy::choose_setting("node.etcd-ca-file", "@FILE", "set it")
+                        .after("to leave the files for etcd alone, with pki/etcd-ca.crt as FILE")}},
+      "the external etcd does not run on boards, and would not get the new CA that {} would use "
+      "for it",
+      config.name);
+}
+
 /// Refuses all that would stop a rotation halfway.
 Task<Result<Plan>> check_rotation(Context* context, const Cluster* cluster,
                                   const protocol::RotateCertificates* request) {
@@ -190,8 +215,7 @@ Task<Result<Plan>> check_rotation(Context* context, const Cluster* cluster,
   std::vector<Change> changes;
   for (const Board& board : *boards) {
     const Change change = CO_TRY(co_await draft_change(context, board));
-    if (!CO_TRY(change.base.config()).has(node::Role::etcd) && !board.is_worker())
-      co_return refuse("{} has no etcd member of its own", board.name);
+    CO_TRY(check_files_can_rotate(*cluster, CO_TRY(change.base.config())));
     if (request->finish && begun) CO_TRY(check_first_step(change, *begun));
     CO_TRY(co_await check_change(context, change));
     changes.push_back(change);

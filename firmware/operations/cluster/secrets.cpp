@@ -37,12 +37,12 @@ Task<Result<Cluster>> survey_after_changes(Context* context) {
 Result<> check_same_keys(const Context& context, const Cluster& cluster) {
   std::set<std::string> digests;
   for (const Board& board : cluster.boards) {
-    if (board.is_worker() || board.is_removed) continue;
+    if (!protocol::has_api_server(board.role) || board.is_removed) continue;
     if (const auto& settings = board.status.shared_settings) {
       const auto own =
           std::ranges::find(*settings, encryption_setting, &protocol::SettingDigest::name);
       digests.insert(own == settings->end() ? "" : own->digest);
-    } else if (board.role == BoardRole::member) {
+    } else if (protocol::serves_api(board.role)) {
       context.warn(std::format("{} does not {}, so its encryption keys were not compared",
                                board.label(), board.answers() ? "report its settings" : "answer"));
     }

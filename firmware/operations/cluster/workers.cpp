@@ -78,6 +78,14 @@ Result<> check_knows_workers(const Board& board) {
                 board.status.version);
 }
 
+Result<> check_knows_external_topology(const Board& board) {
+  if (!board.answers() || board.status.has(protocol::Capability::external_topology)) return {};
+  return refuse({.remedies = {board.name.empty() ? remedy::advice("give it this release")
+                                                 : remedy::update()}},
+                "{} runs release {}, which cannot be managed in the external topology",
+                describe(board), board.status.version);
+}
+
 PendingWork unfinished_joining(const Member& member) {
   const protocol::ReplaceBoard again{
       .board = member.name, .role = member.role, .address = member.address};

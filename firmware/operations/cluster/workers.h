@@ -12,6 +12,7 @@ struct NewWorker {
 
 /// Fails if the board's release knows no workers.
 Result<> check_knows_workers(const Board& board);
+Result<> check_knows_external_topology(const Board& board);
 /// Fails if the settings of that member give the address to something else.
 Result<> check_worker_address(const node::Config& member, const std::string& address);
 /// Fails if a board with another CA answers at the address of that worker, as it does itself after

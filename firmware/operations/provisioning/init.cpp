@@ -11,6 +11,7 @@
 #include "firmware/node/config/plausible.h"
 #include "firmware/node/provisioning/certificates.h"
 #include "firmware/operations/provisioning/pki.h"
+#include "firmware/operations/provisioning/topology.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/network_plan.h"
 #include "platform/ini/schema.h"
@@ -67,7 +68,9 @@ std::string section_board(const ClusterPlan& plan, const PlannedBoard& board) {
 
 std::string section_etcd(const ClusterPlan& plan, const PlannedBoard& board) {
   std::string members;
-  for (const PlannedBoard& other : plan.boards) {
+  for (std::size_t i = 0; i < plan.boards.size(); ++i) {
+    if (!protocol::votes(plan.role_of(i))) continue;
+    const PlannedBoard& other = plan.boards[i];
     members +=
         std::format("{}{}=https://{}:2380", members.empty() ? "" : ",", other.name, host(other.ip));
   }
@@ -183,7 +186,11 @@ Result<> write_board(Copies& files, const ClusterPlan& plan, std::size_t index) 
   if (index < plan.signers) pairs.insert(pairs.end(), {"ca.key", "etcd-ca.key"});
   if (index < plan.signers && files.read(pki::local_key_file))
     pairs.insert(pairs.end(), {pki::local_certificate_file, pki::local_key_file});
-  if (plan.encrypts) pairs.emplace_back(encryption_name);
+  if (plan.encrypts && protocol::has_api_server(plan.role_of(index)))
+    pairs.emplace_back(encryption_name);
+  if (!plan.etcd_files.empty())
+    TRY(files.make(std::format("{}/pki/{}", name, foreign_etcd_folder)));
+  for (const auto& [path, pem] : plan.etcd_files) pairs.push_back(path);
   for (const node::CertificateUse& use : node::certificate_uses()) {
     for (const char* half : {"crt", "key"}) {
       pairs.push_back(std::format("{}/{}.{}", name, use.name, half));
@@ -222,9 +229,11 @@ Result<> write_kubeconfig(Copies& files, const ClusterPlan& plan) {
 Result<ClusterPlan> plan_of(const protocol::InitCluster& request) {
   const protocol::NetworkOptions& network = request.network;
   const std::int64_t count = request.boards.value_or(0);
-  if (request.boards && (count < 1 || std::cmp_greater(count, members_max)))
-    return refuse({.field = "boards"}, "\"{}\": expected 1 to {}", count, members_max);
-  auto boards = plan_boards(join(request.addresses, ","), static_cast<std::size_t>(count));
+  const std::size_t count_max = control_plane_max(request.topology);
+  if (request.boards && (count < 1 || std::cmp_greater(count, count_max)))
+    return refuse({.field = "boards"}, "\"{}\": expected 1 to {}", count, count_max);
+  auto boards =
+      plan_boards(join(request.addresses, ","), static_cast<std::size_t>(count), count_max);
   if (!boards) return explain({.field = "address"}, boards.error());
   const std::int64_t signers = request.signers.value_or(std::ssize(*boards));
   if (signers > std::ssize(*boards)) {
@@ -258,7 +267,7 @@ std::string about_leftovers(os::Storage& storage, const std::string& folder,
   auto names = storage.list(folder);
   std::string text;
   for (const std::string& name : names ? *names : std::vector<std::string>()) {
-    if (!name.starts_with("board-")) continue;
+    if (!name.starts_with("board-") && !name.starts_with("etcd-")) continue;
     if (std::ranges::contains(plan.boards, name, &PlannedBoard::name)) continue;
     auto files = storage.list(folder + "/" + name);
     if (!files || !std::ranges::contains(*files, "tripod.ini")) continue;
@@ -327,16 +336,23 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index) {
                                      "partition.\n\n",
                                      board.name, plan.boards.size());
   text += section_board(plan, board);
+  const protocol::BoardRole role = plan.role_of(index);
+  const std::string roles =
+      role == protocol::BoardRole::etcd
+          ? "etcd"
+          : std::format("{}apiserver, controller-manager, scheduler{}{}",
+                        protocol::votes(role) ? "etcd, " : "", balances ? ", balancer" : "",
+                        plan.runs_pods ? ", kubelet" : "");
   text += std::format(
       "\n[node]\nname = {}\ndata-dir = /var/lib/tripod\n"
-      "roles = etcd, apiserver, controller-manager, scheduler{}{}\n"
+      "roles = {}\n"
       "client-cert-file = /var/lib/tripod/pki/{}/board.crt\n"
       "client-key-file = /var/lib/tripod/pki/{}/board.key\n{}\n",
-      board.name, balances ? ", balancer" : "", plan.runs_pods ? ", kubelet" : "", board.name,
-      board.name,
-      (plan.has_witness && index + 1 == plan.boards.size() ? "witness = true\n" : "") +
-          section_node_end(plan, index));
-  text += section_etcd(plan, board);
+      board.name, roles, board.name, board.name,
+      (role == protocol::BoardRole::witness ? "witness = true\n" : "") +
+          external_node_lines(plan, index) + section_node_end(plan, index));
+  if (protocol::votes(role)) text += section_etcd(plan, board);
+  if (role == protocol::BoardRole::etcd) return text;
   text += std::format(
       "\n[apiserver]\nbind-address = {0}\n"
       "tls-cert-file = /var/lib/tripod/pki/{1}/apiserver.crt\n"
@@ -346,6 +362,7 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index) {
       "kubelet-client-key = "
       "/var/lib/tripod/pki/{1}/apiserver-kubelet-client.key\nservice-cluster-ip-range = {2}\n",
       board.ip, board.name, plan.service_cidr);
+  text += external_apiserver_lines(plan, index);
   if (plan.encrypts)
     text += std::format("encryption-provider-config = /var/lib/tripod/pki/{}\n", encryption_name);
   if (balances) text += "\n" + section_balancer(plan, board);
@@ -366,15 +383,16 @@ Result<> check_plan(const ClusterPlan& plan) {
   return {};
 }
 
-Result<ClusterPlan> plan_cluster(const protocol::InitCluster& request) {
+Result<ClusterPlan> plan_cluster(os::Storage& storage, const protocol::InitCluster& request) {
   auto plan = TRY(plan_of(request));
+  TRY(apply_topology(storage, request, plan));
   TRY(first_service_address(plan.service_cidr));
   return plan;
 }
 
 Result<std::string> init_cluster(os::World world, const protocol::InitCluster& request) {
   if (request.dir.empty()) return refuse({.field = "dir"}, "expected the folder to write to");
-  const ClusterPlan plan = TRY(plan_cluster(request));
+  const ClusterPlan plan = TRY(plan_cluster(world.storage, request));
   TRY(check_plan(plan));
   return write_cluster(world, request, plan);
 }
@@ -397,6 +415,9 @@ Result<std::string> write_cluster(os::World world, const protocol::InitCluster& 
     TRY(files.write(std::format("pki/{}", encryption_name), encryption_file(world.entropy),
                     private_mode));
   }
+  if (!plan.etcd_files.empty()) TRY(files.make(std::format("pki/{}", foreign_etcd_folder)));
+  for (const auto& [path, pem] : plan.etcd_files)
+    TRY(files.write("pki/" + path, pem, private_mode));
   for (std::size_t i = 0; i < plan.boards.size(); ++i) {
     TRY(write_board(files, plan, i));
   }
@@ -408,6 +429,8 @@ Result<std::string> write_cluster(os::World world, const protocol::InitCluster& 
       "  for a card: flash the image, then copy {0}/board-N onto its partition TRIPOD-BOOT\n"
       "  for a Debian machine: copy {0}/board-N there, and run `tripod install board-N` as root\n",
       folder);
+  if (plan.etcd_boards > 0)
+    text += std::format("  the same holds for {}/etcd-N, the boards that run only etcd\n", folder);
   text +=
       "  admin.conf is for kubectl, pki/update.key for `tools/image --update-key`;"
       " keep both, and pki/, off the boards\n";

@@ -3,6 +3,7 @@
 // each board a configuration and the certificates it may hold; for the person an admin's kubeconfig
 // and the authorities, which stay off the boards. The text of a configuration is pure, for tests.
 
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -52,6 +53,11 @@ struct ClusterPlan {
   bool has_witness = false;           // the last board is one
   std::optional<JoinLines> join;      // instead of being there from the beginning
   std::string more_board_lines = {};  // of section [board]
+  std::size_t etcd_boards = 0;        // the last so many run etcd, and the others none
+  std::string etcd_servers = {};      // an etcd that runs on no board
+  std::map<std::string, std::string> etcd_files = {};  // for that one: PEM by its path below pki/
+
+  protocol::BoardRole role_of(std::size_t index) const;
 };
 
 /// "192.168.1.11/24" and 3 -> that one and the two after it; or a list of as many as there are
@@ -69,7 +75,7 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index);
 Result<> check_plan(const ClusterPlan& plan);
 
 /// What init_cluster() would write for this request. Its settings are not checked yet.
-Result<ClusterPlan> plan_cluster(const protocol::InitCluster& request);
+Result<ClusterPlan> plan_cluster(os::Storage& storage, const protocol::InitCluster& request);
 
 /// Writes --dir; keeps certificates that are there, so that it can be run again with more boards.
 /// The result says what was made and what to do with it.

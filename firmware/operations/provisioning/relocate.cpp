@@ -69,7 +69,8 @@ Result<> move_profile(const protocol::NetworkOptions& options, const Site& site,
   TRY(edit_values(profile, [&](const std::string& name, const std::string& value) {
     if (name == "balancer.virtual-ip") return site.virtual_ip;
     const bool moves = names_own_address(name) || name.starts_with("board.") ||
-                       name == "balancer.backends" || name == "etcd.initial-cluster";
+                       name == "balancer.backends" || name == "etcd.initial-cluster" ||
+                       name == "apiserver.etcd-servers";
     return moves ? rename_in(value, renames) : value;
   }));
   if (options.gateway) TRY(profile.set("board.gateway", *options.gateway));
@@ -124,16 +125,16 @@ Result<> relocate(const Context& context, Site& site, const Authorities& authori
     TRY(move_profile(options, site, profile, renames));
     const node::Config config = TRY(checked_config(profile));
     moved.push_back(config);
-    if (config.is_worker()) continue;
-    if (!config.has(node::Role::etcd))
-      return refuse("{} has no etcd member of its own", config.name);
-    members.push_back(
-        {config.etcd.options.name, config.etcd.options.initial_advertise_peer_urls[0]});
+    if (config.has(node::Role::etcd))
+      members.push_back(
+          {config.etcd.options.name, config.etcd.options.initial_advertise_peer_urls[0]});
+    if (!config.has(node::Role::apiserver)) continue;
     addresses.push_back(config.address());
     if (!endpoint && (config.has(node::Role::balancer) || !site.virtual_ip.empty()))
       endpoint = {addresses.back(), config.balancer.options.listen.port};
   }
-  if (!site.virtual_ip.empty()) addresses.push_back(endpoint->ip = ip_of(site.virtual_ip));
+  if (!site.virtual_ip.empty() && endpoint)
+    addresses.push_back(endpoint->ip = ip_of(site.virtual_ip));
   // A DNS name stays: its owner points it to the new address.
   const auto server = node::parse_endpoint(site.server);
   if (!renames.empty() && server && boards::parse_ip(server->host))
@@ -141,9 +142,9 @@ Result<> relocate(const Context& context, Site& site, const Authorities& authori
   std::set<std::string> stale;
   for (std::size_t i = 0; i < site.profiles.size(); ++i) {
     Profile& profile = site.profiles[i];
-    TRY(moved[i].is_worker()
-            ? profile.set("kubelet.api-server", server_for_workers(site.virtual_ip, moved))
-            : set_members(profile, members, state));
+    if (moved[i].is_worker())
+      TRY(profile.set("kubelet.api-server", server_for_workers(site.virtual_ip, moved)));
+    if (moved[i].has(node::Role::etcd)) TRY(set_members(profile, members, state));
     TRY(reissue(context.world, profile, authorities, addresses));
     TRY(find_stale_settings(old[i], profile, stale));
   }

@@ -169,9 +169,9 @@ Task<Result<>> check_virtual_ip_free(Context* context, std::string addresses,
 
 Result<> assign_all(const Context& context, Profile& profile, const TextList& settings) {
   const auto config = profile.config();
-  const bool is_worker = config && config->is_worker();
+  const BoardRole role = config ? config->board_role() : BoardRole::member;
   for (const std::string& setting : settings) {
-    if (!is_worker || is_for_workers(setting))
+    if (is_for_role(role, setting))
       TRY(explain({.field = lower(setting.substr(0, setting.find('=')))},
                   assign(context, profile, setting)));
   }
@@ -262,7 +262,7 @@ Plan plan_roll_out(const Cluster& cluster, const std::vector<Change>& changes) {
   Plan plan;
   std::vector<std::string> needed;
   const auto servers = std::ranges::count_if(cluster.boards, [](const Board& board) {
-    return board.is_ready() && board.role == BoardRole::member;
+    return board.is_ready() && protocol::serves_api(board.role);
   });
   for (const Change& change : changes) {
     const Board& board = change.board;
@@ -271,7 +271,8 @@ Plan plan_roll_out(const Cluster& cluster, const std::vector<Change>& changes) {
                                                  name + " and its pods, while it reboots"}
                                          : Pause{PauseKind::server, name, false,
                                                  "the server of " + name + ", while it restarts"});
-    const bool is_last_server = servers == 1 && board.is_ready() && board.role == BoardRole::member;
+    const bool is_last_server =
+        servers == 1 && board.is_ready() && protocol::serves_api(board.role);
     if (is_last_server || !cluster.check_spare_vote(board.name, {}))
       needed.push_back(board.label());
   }

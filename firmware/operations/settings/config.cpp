@@ -27,9 +27,9 @@ Remedy choose_other_boards() {
 /// Fails unless each board that is concerned answers.
 Result<std::vector<Board>> select_boards(Cluster cluster, const BoardSelection& selection) {
   if (!selection.names) {
-    const auto is_unconcerned = [&](const Board& board) {
-      return board.is_worker() && !selection.concerns_workers;
-    };
+    const auto is_unconcerned = [&](const Board& board) { return !selection.concerns(board.role); };
+    if (cluster.has_foreign_etcd() && std::ranges::all_of(cluster.boards, is_unconcerned))
+      return refuse("the external etcd does not run on boards, so tripod has none of its settings");
     // If only workers are known, all() says so.
     if (!std::ranges::all_of(cluster.boards, is_unconcerned))
       std::erase_if(cluster.boards, is_unconcerned);
@@ -74,7 +74,8 @@ Task<Result<Plan>> check_changes(Context* context, const Cluster* cluster,
   co_await warn_of_consequences(context, changes);
   if (needed.empty()) co_return Plan();
   // The later voters may have a vote to spare once the first one has its change.
-  const auto voter = std::ranges::find_if_not(needed, &Board::is_worker, &Change::board);
+  const auto voter = std::ranges::find_if(
+      needed, [](const Change& change) { return protocol::votes(change.board.role); });
   const Result<> spare = voter == needed.end()
                              ? Result<>()
                              : cluster->check_spare_vote(voter->board.name, options.overrides);
@@ -153,8 +154,12 @@ Result<std::string> value_of(const protocol::GetConfig& request, const Profile& 
 
 }  // namespace
 
+bool BoardSelection::concerns(BoardRole role) const {
+  return settings.empty() || std::ranges::any_of(settings, std::bind_front(is_for_role, role));
+}
+
 bool BoardSelection::applies_to(const Board& board, std::string_view assignment) const {
-  return !board.is_worker() || names || is_for_workers(assignment);
+  return names || is_for_role(board.role, assignment);
 }
 
 std::vector<Board> take_absent_boards(Cluster& cluster, const BoardSelection& selection) {
@@ -164,7 +169,7 @@ std::vector<Board> take_absent_boards(Cluster& cluster, const BoardSelection& se
   if (selection.names || std::ranges::none_of(cluster.boards, is_present_member)) return {};
   std::vector<Board> absent;
   for (const Board& board : cluster.boards) {
-    if (!board.answers() && !board.is_removed && (!board.is_worker() || selection.concerns_workers))
+    if (!board.answers() && !board.is_removed && selection.concerns(board.role))
       absent.push_back(board);
   }
   std::erase_if(cluster.boards, std::not_fn(&Board::answers));
@@ -196,7 +201,7 @@ Task<Result<std::vector<Change>>> draft_selected(Context* context, Cluster clust
 
 Command config_get(Context* context, protocol::GetConfig request) {
   const BoardSelection selection{request.boards,
-                                 !request.setting || is_for_workers(*request.setting)};
+                                 request.setting ? TextList{*request.setting} : TextList()};
   const Cluster cluster = CO_TRY(co_await observe_cluster(context));
   auto boards = CO_TRY(co_await draft_selected(context, cluster, selection));
   std::ranges::sort(boards, {}, [](const Change& each) { return each.board.name; });
@@ -214,8 +219,7 @@ Command config_get(Context* context, protocol::GetConfig request) {
 }
 
 Command config_set(Context* context, protocol::SetConfig request) {
-  const BoardSelection selection{request.boards,
-                                 std::ranges::any_of(request.settings, is_for_workers)};
+  const BoardSelection selection{request.boards, request.settings};
   context->begin_step("Checking the settings");
   Cluster cluster = CO_TRY(co_await cluster_to_change(context, request.change));
   const std::vector<Board> absent = take_absent_boards(cluster, selection);
@@ -229,6 +233,12 @@ Command config_set(Context* context, protocol::SetConfig request) {
       CO_TRY(assign(*context, change.next, assignment));
       changed = changed || before != change.next.settings;
     }
+    const auto has_it = [&](const Change& change) {
+      return selection.applies_to(change.board, assignment);
+    };
+    if (std::ranges::none_of(changes, has_it))
+      co_return refuse("{}: none of the boards that answer has this setting",
+                       assignment.substr(0, assignment.find('=')));
     // A misspelt key can be removed from a file that has it; elsewhere it is a mistake.
     if (!changed && !assignment.contains('='))
       CO_TRY(find_setting(assignment.substr(0, assignment.size() - 1)));

@@ -8,8 +8,10 @@ namespace tripod::operations {
 
 struct BoardSelection {
   std::optional<TextList> names;  // else all
-  bool concerns_workers = true;
+  TextList settings = {};         // each SECTION.KEY, or its assignment; none: the whole file
 
+  /// Whether a board of that role has one of the settings.
+  bool concerns(BoardRole role) const;
   /// Whether this SECTION.KEY, or its assignment, is meant for a board that was selected.
   bool applies_to(const Board& board, std::string_view assignment) const;
 };

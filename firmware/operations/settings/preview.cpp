@@ -177,8 +177,8 @@ Task<Result<>> ask_boards(Context* context, std::vector<Change>* changes, Previe
 
 Task<Result<>> fill_preview(Context* context, json::Value request, Preview* preview) {
   const std::vector<SettingEdit> edits = CO_TRY(parse_edits(request));
-  BoardSelection selection{std::nullopt,
-                           std::ranges::any_of(edits, is_for_workers, &SettingEdit::name)};
+  BoardSelection selection;
+  std::ranges::transform(edits, std::back_inserter(selection.settings), &SettingEdit::name);
   if (const json::Value* names = json::find(request, "boards"))
     json::read_fields(*names, selection.names);
   Cluster cluster = CO_TRY(co_await find_cluster(context, Browse::never));

@@ -133,7 +133,7 @@ Task<Result<TextList>> run_probe(Context* context, std::vector<const Change*> ca
   std::set<std::string> warnings;
   for (const Change* change : candidates) {
     // Each member may make a backup, and saves its own claims. One test message is enough.
-    if (!passed.empty() && (probe != Probe::backup || change->board.role != BoardRole::member))
+    if (!passed.empty() && (probe != Probe::backup || !protocol::serves_api(change->board.role)))
       break;
     if (probe == Probe::backup) CO_TRY(check_not_on_card(*change));
     if (!change->board.status.has(protocol::Capability::probes)) continue;
@@ -167,7 +167,7 @@ Task<Result<TextList>> run_probe(Context* context, std::vector<const Change*> ca
 void warn_of_untested(const Context& context, const Cluster& cluster, const TextList& tested) {
   TextList untested;
   for (const Board& board : cluster.boards) {
-    if (board.role != BoardRole::witness && !board.is_removed &&
+    if (protocol::may_run_pods(board.role) && !board.is_removed &&
         !std::ranges::contains(tested, board.label()))
       untested.push_back(board.label());
   }

@@ -78,6 +78,7 @@ Result<protocol::InitCluster> init_request(const Context& context, const protoco
                              .encrypt_secrets = request.encrypt_secrets,
                              .pods = !request.no_pods,
                              .witness = request.witness.has_value(),
+                             .topology = request.topology,
                              .network = completed_by_lease(request.network, blank[0])};
   if (!request.service_cidr.empty()) init.service_cidr = request.service_cidr;
   for (const PlannedBoard& each : members)
@@ -93,6 +94,10 @@ Result<protocol::InitCluster> init_request(const Context& context, const protoco
 /// Whether every board accepts its settings with the command's assignments.
 Result<> check_assignments(const Context& context, const TextList& settings,
                            const ClusterPlan& plan) {
+  for (const std::string& setting : settings) {
+    if (!plan.etcd_servers.empty() && !is_for_role(BoardRole::apiserver, setting))
+      return refuse("{}: no board runs etcd", setting.substr(0, setting.find('=')));
+  }
   for (std::size_t i = 0; i < plan.boards.size(); ++i) {
     Profile profile{.settings_file = "tripod.ini", .data_dir = management::data_folder};
     profile.settings = board_ini(plan, i);
@@ -237,24 +242,28 @@ Task<Result<Adoption>> plan_new_cluster(Context* context, const protocol::Adopt*
   const auto planned = CO_TRY(plan_addresses_of(*request, blank));
   const auto init =
       CO_TRY(init_request(*context, *request, blank, std::span(planned).first(members)));
-  ClusterPlan plan = CO_TRY(plan_cluster(init));
+  ClusterPlan plan = CO_TRY(plan_cluster(context->world.storage, init));
   plan.more_board_lines = CO_TRY(lease_lines(*request, blank));
   CO_TRY(check_assignments(*context, request->settings, plan));
   std::vector<Member> wanted;
   wanted.reserve(planned.size());
-  for (const PlannedBoard& board : planned) {
-    const BoardRole role = wanted.size() < members ? BoardRole::member : BoardRole::worker;
-    wanted.push_back({.name = board.name, .address = board.ip, .role = role});
+  for (std::size_t i = 0; i < planned.size(); ++i) {
+    wanted.push_back({.name = i < members ? plan.boards[i].name
+                                          : std::format("board-{}", i + 1 - plan.etcd_boards),
+                      .address = planned[i].ip,
+                      .role = i < members ? plan.role_of(i) : BoardRole::worker});
   }
-  if (plan.has_witness) wanted[members - 1].role = BoardRole::witness;
   const auto workers =
       CO_TRY(plan_workers(*context, request->settings, plan, std::span(wanted).subspan(members)));
   const std::string virtual_ip = request->network.virtual_ip.value_or("");
   CO_TRY(explain({.field = "virtual-ip"}, check_host_address(*context, virtual_ip, blank)));
   CO_TRY(co_await check_virtual_ip_free(context, virtual_ip, {}));
-  if (members < 3)
+  if (plan.etcd_servers.empty() &&
+      std::ranges::count_if(wanted, protocol::votes, &Member::role) < 3)
     context->warn("with fewer than three boards that vote, the loss of one stops the cluster");
-  if (!request->network.virtual_ip && members > 1)
+  if (members - plan.etcd_boards == 1 && request->topology.is_external())
+    context->warn("with one API server, the loss of its board stops the cluster");
+  if (!request->network.virtual_ip && members - plan.etcd_boards > 1)
     context->warn("without a virtual IP, the cluster's address works only while board-1 runs",
                   {.field = "virtual-ip"});
   if (!request->address && blank[0].is_card())
@@ -270,6 +279,10 @@ Result<> check_recorded_roles(const Context& context, const protocol::Adopt& req
   std::map<BoardRole, std::size_t> counts;
   for (const auto& [name, address] : recorded_boards(context))
     ++counts[role_of(context, found, name)];
+  if ((request.topology.topology || request.topology.is_external()) &&
+      request.topology.is_external() != (counts[BoardRole::apiserver] > 0))
+    return refuse({.field = "topology"},
+                  "the folder has the files of the other topology; expected a new folder");
   const std::string witness = lower(request.witness.value_or(""));
   const auto is_named = [&](const Board& board) {
     return board.host == witness || board.fingerprint == witness;
@@ -315,7 +328,7 @@ Task<Result<Adoption>> plan_from_folder(Context* context, const protocol::Adopt*
   for (const auto& [name, address] : recorded_boards(*context)) {
     if (found.find(name)) continue;
     const BoardRole role = role_of(*context, found, name);
-    if (role == BoardRole::worker) {
+    if (!protocol::votes(role)) {
       // Without a blank board, it is starting or it has been removed.
       if (!found.spares.empty()) wanted.push_back({.name = name, .address = address, .role = role});
       if (found.spares.empty()) context->warn(name + " does not answer");

@@ -4,13 +4,11 @@
 #include <ranges>
 
 #include "firmware/operations/cluster/workers.h"
-#include "firmware/operations/provisioning/init.h"
+#include "firmware/operations/provisioning/topology.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {
 namespace {
-
-constexpr std::size_t proposed_members = 3;
 
 Result<std::size_t> find_witness(const protocol::Adopt& request, const std::vector<Board>& boards) {
   const std::string name = request.witness.value_or("");
@@ -36,18 +34,18 @@ Result<std::size_t> count_workers(const Context& context, const protocol::Adopt&
   CHECK(boards > 0);
   if (request.workers) {
     const std::int64_t workers = *request.workers;
-    const std::size_t least = boards - std::min(boards, members_max);
+    const std::size_t least = boards - std::min(boards, control_plane_max(request.topology));
     if (std::cmp_greater_equal(workers, least) && std::cmp_less(workers, boards))
       return static_cast<std::size_t>(workers);
     return refuse({.field = "workers"}, "expected {} to {} of the {} blank boards", least,
                   boards - 1, boards);
   }
-  const std::size_t proposed = boards - std::min(boards, proposed_members);
+  const std::size_t proposed = boards - std::min(boards, usual_control_plane(request.topology));
   const auto knows_workers = [](const Board& board) {
     return check_knows_workers(board).has_value();
   };
   const bool suits = !request.no_pods && std::ranges::all_of(blank, knows_workers);
-  if (boards > members_max || request.witness) return proposed;
+  if (boards > members_max || request.witness || request.topology.is_external()) return proposed;
   if (!context.options.yes && suits) return proposed;
   if (proposed > 0 && suits) {
     context.progress(std::format(
@@ -100,11 +98,14 @@ Result<Plan> plan_adoption(const AdoptionFacts& facts) {
       facts.wanted, [](const Member& each) { return each.role == BoardRole::member; });
   for (const auto& [member, board] : std::views::zip(facts.wanted, facts.boards)) {
     if (!has_only_members) TRY(check_knows_workers(board));
+    if (protocol::is_of_external_topology(member.role)) TRY(check_knows_external_topology(board));
     (member.role == BoardRole::worker ? workers : plan.action) +=
         "\n  " + describe_place(member, board);
   }
   if (!workers.empty()) plan.action += "\nThese become workers, which only run pods:" + workers;
-  if (!facts.has_run || !facts.found.members.empty()) return plan;
+  if (!facts.has_run || !facts.found.members.empty() ||
+      std::ranges::none_of(facts.wanted, protocol::votes, &Member::role))
+    return plan;
   plan.losses.push_back(
       {.kind = LossKind::cluster_state, .text = "all objects that the cluster has had"});
   plan.notes.emplace_back(

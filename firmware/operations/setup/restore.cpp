@@ -16,6 +16,7 @@
 #include "firmware/operations/provisioning/problems.h"
 #include "firmware/operations/provisioning/relocate.h"
 #include "firmware/operations/provisioning/steps.h"
+#include "firmware/operations/setup/foreign_snapshot.h"
 #include "firmware/operations/setup/restore_plan.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/ip.h"
@@ -350,16 +351,21 @@ Task<Result<Cluster>> restore_members(Context* context, const protocol::Restore*
     Profile& profile = backup->site.profiles[i];
     profile.files[profile.data_dir + "/pki/update.pub"] = update_key;
     add_console(profile, credentials);
-    CO_TRY(profile.set("etcd.initial-cluster-token", token));
+    const bool votes = CO_TRY(profile.config()).has(node::Role::etcd);
+    if (votes) CO_TRY(profile.set("etcd.initial-cluster-token", token));
     CO_TRY(co_await keep_hardware(context, boards[i], &profile));
-    Change change =
-        CO_TRY(co_await prepare_board(context, boards[i], profile, "restore", request->settings));
+    Change change = CO_TRY(co_await prepare_board(context, boards[i], profile,
+                                                  votes ? "restore" : "wipe", request->settings));
     context->begin_step("Sending the backup to " + change.board.name);
-    context->progress(change.board.name + ": sending the snapshot");
-    CO_TRY(co_await upload_snapshot(context, change.board, backup->snapshot_gz));
+    if (votes) {
+      context->progress(change.board.name + ": sending the snapshot");
+      CO_TRY(co_await upload_snapshot(context, change.board, backup->snapshot_gz));
+    }
     if (boards[i].name.empty()) blank.push_back(change.board);
     changes.push_back(std::move(change));
   }
+  // An API server must not fill its caches from the members of before.
+  std::ranges::stable_partition(changes, [](const Change& each) { return each.data == "restore"; });
   // A blank board shows its folders only to its owner.
   if (source->repository && !request->keep_folders && !request->no_volumes)
     CO_TRY(co_await set_foreign_folders_aside(context, &source->repository->backup, blank));
@@ -377,7 +383,7 @@ Task<Result<>> forget_boards(Context* context, const Cluster* restored,
     const Session session = CO_TRY(restored->api(*context));
     CO_TRY(co_await remove_node(session, member.name));
     protocol::ReplaceBoard replacement{.board = member.name, .address = member.address};
-    if (member.role == BoardRole::witness) replacement.role = member.role;
+    if (member.role != BoardRole::member) replacement.role = member.role;
     output->text += member.name + " was left out.\n";
     output->remedies.push_back(
         remedy::ready_to_run(replacement, "add it again").after("once a blank board runs"));
@@ -392,7 +398,8 @@ Result<> save_plan(Context& context, const protocol::Restore& request, const Res
   for (const Member& member : plan.left_out) {
     left_out.push_back(json::Object{{"name", member.name},
                                     {"address", member.address},
-                                    {"witness", member.role == BoardRole::witness}});
+                                    {"witness", member.role == BoardRole::witness},
+                                    {"role", name_of_role(member.role)}});
   }
   const bool is_file = source.label == request.source;
   return context.checkpoint.save("restore", json::Object{{"server", site.server},
@@ -411,8 +418,38 @@ RestorePlan recall_plan(const Context& context, Site& site) {
         {.name = text_at(each, "name"),
          .address = text_at(each, "address"),
          .role = json::get_bool(each, "witness") ? BoardRole::witness : BoardRole::member});
+    if (const json::Value* role = json::find(each, "role"))
+      json::read_fields(*role, plan.left_out.back().role);
   }
   return plan;
+}
+
+/// The snapshot of an etcd that does not run on boards is for etcd's own tools.
+Result<Output> restore_keys(Context& context, const protocol::Restore& request, Backup& backup,
+                            const std::string& kubeconfig, json::Object result) {
+  const std::string home = context.home();
+  const bool writes_snapshot = !has_voter(backup.site);
+  if (request.dry_run)
+    return dry_run_output(
+        {.action = std::format("This writes the backup's CAs{} and a new kubeconfig into the "
+                               "folder, and changes no board.",
+                               writes_snapshot ? ", its snapshot of etcd" : "")});
+  TRY(backup.authorities.write(context.world, home + "/pki/"));
+  TRY(restore_local_ca(context, backup.site.profiles, /*must_exist=*/false));
+  TRY(write_kubeconfig(context, kubeconfig));
+  const char* verdict = request.no_volumes ? "" : "The backup is whole. ";
+  Output output{verdict + home + " has its CAs and a new admin.conf.\n", result};
+  if (!writes_snapshot) return output;
+  const std::string file = TRY(write_foreign_snapshot(context, backup));
+  output.text += std::format("{} is its snapshot of the external etcd.\n", file);
+  output.remedies = {
+      remedy::external(
+          std::format("etcdutl snapshot restore {} --bump-revision 1000000000 --mark-compacted",
+                      file),
+          "restore it on each member")
+          .after("on each member, with its own name and URLs")};
+  json::set(output.json, {"snapshot"}, json::Value(file));
+  return output;
 }
 
 }  // namespace
@@ -443,16 +480,8 @@ Command restore(Context* context, protocol::Restore request) {
   const auto result = [&] {
     return json::Object{{"server", site.server}, {"kubeconfig", home + "/admin.conf"}};
   };
-  if (request.keys_only) {
-    if (request.dry_run)
-      co_return dry_run_output({.action = "This writes the backup's CAs and a new kubeconfig into "
-                                          "the folder, and changes no board."});
-    CO_TRY(backup.authorities.write(world, home + "/pki/"));
-    CO_TRY(restore_local_ca(*context, site.profiles, /*must_exist=*/false));
-    CO_TRY(write_kubeconfig(*context, kubeconfig));
-    const char* verdict = request.no_volumes ? "" : "The backup is whole. ";
-    co_return Output{verdict + home + " has its CAs and a new admin.conf.\n", result()};
-  }
+  if (request.keys_only) co_return restore_keys(*context, request, backup, kubeconfig, result());
+  CO_TRY(check_has_voter(request, site));
   RestorePlan plan = recall_plan(*context, site);
   const bool is_resumed = !plan.boards.empty();
   if (!is_resumed) {

@@ -38,6 +38,7 @@ Result<std::vector<Member>> leave_out_boards(const protocol::Restore& request, c
     has_board.push_back(found.find(member.name) || std::erase_if(spares, has_address) > 0);
   }
   std::vector<Member> kept;
+  std::vector<Member> voters;
   std::vector<Member> left_out;
   std::vector<Profile> profiles;
   for (std::size_t i = 0; i < wanted.size(); ++i) {
@@ -47,17 +48,22 @@ Result<std::vector<Member>> leave_out_boards(const protocol::Restore& request, c
     }
     if (!has_board[i]) spares.pop_back();
     kept.push_back(wanted[i]);
-    kept.back().peer_url =
-        TRY(site.profiles[i].config()).etcd.options.initial_advertise_peer_urls[0];
+    if (protocol::votes(wanted[i].role)) {
+      voters.push_back(wanted[i]);
+      voters.back().peer_url =
+          TRY(site.profiles[i].config()).etcd.options.initial_advertise_peer_urls[0];
+    }
     profiles.push_back(site.profiles[i]);
   }
   if (left_out.empty()) return left_out;
   if (kept.empty()) return refuse({.field = "with"}, "expected at least one blank board");
-  if (!std::ranges::contains(kept, BoardRole::member, &Member::role))
-    return refuse(
-        {.field = "with"},
-        "only the witness would be restored, which serves no API; expected a board for {}",
-        left_out[0].name);
+  if (voters.empty())
+    return refuse({.field = "with"}, "no board would run etcd; expected a board for {}",
+                  left_out.back().name);
+  if (std::ranges::none_of(kept, protocol::serves_api, &Member::role))
+    return refuse({.field = "with"},
+                  "only {} would be restored, which serves no API; expected a board for {}",
+                  kept[0].role == BoardRole::witness ? "the witness" : "etcd", left_out[0].name);
   const auto balances = [](const Profile& profile) {
     return profile.config()->has(node::Role::balancer);
   };
@@ -72,7 +78,9 @@ Result<std::vector<Member>> leave_out_boards(const protocol::Restore& request, c
     server->host = TRY(entry.config()).address();
     site.server = node::url_of(*server);
   }
-  for (Profile& profile : profiles) TRY(set_members(profile, kept, "new"));
+  for (Profile& profile : profiles) {
+    if (profile.config()->has(node::Role::etcd)) TRY(set_members(profile, voters, "new"));
+  }
   site.profiles = std::move(profiles);
   wanted = std::move(kept);
   return left_out;
@@ -82,7 +90,8 @@ Result<std::vector<Member>> leave_out_boards(const protocol::Restore& request, c
 TextList holders_of_state(const Cluster& found) {
   TextList names;
   for (const Board& board : found.boards) {
-    if (board.answers() && !board.is_worker() && !board.is_removed) names.push_back(board.label());
+    if (board.answers() && protocol::votes(board.role) && !board.is_removed)
+      names.push_back(board.label());
   }
   return names;
 }

@@ -74,7 +74,7 @@ Finding judge_peers(const Board& board) {
     return {"network", Verdict::warning,
             std::format("its transmitter has stalled {} times, last at {}",
                         board.status.stalls.count, board.status.stalls.last_time)};
-  if (board.is_worker()) {
+  if (!protocol::votes(board.role)) {
     if (board.is_ready()) return {"network", Verdict::ok, "it reaches the cluster"};
     return {"network", Verdict::warning, "its server is not ready", {remedy::show_status()}};
   }

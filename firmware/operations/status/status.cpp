@@ -72,6 +72,30 @@ Table board_table(const Cluster& cluster, WallTime now) {
   return table;
 }
 
+/// The endpoints of an etcd that does not run on boards, as each API server sees them.
+Table endpoint_table(const Cluster& cluster) {
+  Table table = {{"ETCD ENDPOINT", "SEEN FROM", "STATE", "MEMBER", "VERSION", "SIZE"}};
+  for (const Board& board : cluster.boards) {
+    if (!board.status.external_etcd) continue;
+    for (const protocol::EndpointReport& each : board.status.external_etcd->endpoints) {
+      const char* state = !each.failure.empty() ? "unreachable"
+                          : !each.is_healthy()  ? "unhealthy"
+                          : each.leads          ? "leader"
+                                                : "follower";
+      const auto alike = std::ranges::find_if(
+          table, [&](const auto& row) { return row[0] == each.url && row[2] == state; });
+      if (alike != table.end()) {
+        (*alike)[1] += ", " + board.label();
+      } else {
+        table.push_back({each.url, board.label(), state, each.member_id, each.version,
+                         each.failure.empty() ? human_size(each.size_bytes) : ""});
+      }
+    }
+  }
+  std::sort(table.begin() + 1, table.end());
+  return table;
+}
+
 /// Empty if no board reports any.
 std::string disk_writes_text(const Cluster& cluster) {
   constexpr std::size_t writers_max = 3;
@@ -161,6 +185,7 @@ Command status(Context* context, protocol::ShowStatus) {
                     {"etcd leader", text_at(report, "leader")},
                     {"last backup", text_at(report, "lastBackup")}}) +
       "\n" + format_table(board_table(cluster, context->world.clock.wall_now()));
+  if (cluster.has_foreign_etcd()) output.text += "\n" + format_table(endpoint_table(cluster));
   output.text += disk_writes_text(cluster);
   if (const Volumes volumes = parse_volumes(report); !volumes.empty())
     output.text += "\n" + format_table(volume_table(volumes));
@@ -182,7 +207,9 @@ Command certs_check(Context* context, protocol::CheckCertificates) {
                      days < 0 ? "expired" : std::to_string(days)});
     const char* command = json::get_bool(each, "authority") ? "rotate" : "renew";
     if (text_at(each, "name") == protocol::local_ca_name) command = "local-ca --replace";
-    const auto line = std::format("Run `tripod certs {}`.\n", command);
+    const auto line = text_at(each, "name") == protocol::foreign_etcd_client_name
+                          ? std::string("Have etcd's CA issue a new apiserver.etcd-certfile.\n")
+                          : std::format("Run `tripod certs {}`.\n", command);
     if (days < warning_days && !advice.contains(line)) advice += line;
   }
   co_return Output{format_table(table) + advice, json::Object{{"certificates", certificates}},

@@ -30,11 +30,11 @@ Result<os::Address> parse_board(const std::string& text) {
                 text);
 }
 
-/// The cluster does not publish witnesses and workers.
+/// The cluster publishes only the boards that serve the API.
 void add_unpublished(const Context& context, const Cluster& cluster,
                      std::vector<os::Address>& servers) {
   for (const Board& board : cluster.boards) {
-    if (board.role == BoardRole::member || board.is_removed ||
+    if (protocol::serves_api(board.role) || board.is_removed ||
         std::ranges::contains(servers, board.address, &os::Address::ip))
       continue;
     if (board.is_card()) {

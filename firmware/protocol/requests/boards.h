@@ -66,8 +66,9 @@ struct AddBoard {
 
   static void fields(auto& self, auto visit) {
     visit.argument("SECTION.KEY=VALUE", &self.settings, help::settings, trait::assignment);
-    visit.flag("role", "member|witness|worker", &self.role,
-               "Give the board this role. The default is member, or worker once three boards vote.",
+    visit.flag("role", "member|witness|worker|etcd|apiserver", &self.role,
+               "Give the board this role. The default is member, or worker once three boards vote. "
+               "With an external etcd, the roles are etcd, apiserver and worker.",
                trait::console);
     visit.flag("name", "NAME", &self.name,
                "Give the board this name. The default is the first free board-N.", trait::console);
@@ -148,7 +149,7 @@ struct ReplaceBoard {
                    "Replace the board with this name. If it still runs, it joins the cluster anew.",
                    trait::console);
     visit.argument("SECTION.KEY=VALUE", &self.settings, help::settings, trait::assignment);
-    visit.flag("role", "member|witness|worker", &self.role,
+    visit.flag("role", "member|witness|worker|etcd|apiserver", &self.role,
                "Give the board this role. The default is the old board's.", trait::console);
     visit.flag("with", "BOARD", &self.with, help::blank_board, trait::console);
     visit.flag("address", "IP", &self.address,

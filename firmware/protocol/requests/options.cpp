@@ -54,6 +54,23 @@ void NetworkOptions::fields(NetworkOptions& self, FieldVisitor visit, unsigned t
              "Give Services of the type LoadBalancer their addresses from these ranges.", traits);
 }
 
+void TopologyOptions::fields(TopologyOptions& self, FieldVisitor visit) {
+  visit.flag(
+      "topology", "stacked|external", &self.topology,
+      "Run etcd on the boards of the API servers, which is the default, or apart from them.");
+  visit.flag("etcd-boards", "N", &self.etcd_boards,
+             "In the external topology, let the last N boards of the control plane run only etcd. "
+             "The default is 3.");
+  visit.flag("etcd-servers", "URL,...", &self.etcd_servers,
+             "Use this etcd cluster, which you run yourself. No board runs etcd then.");
+  visit.flag("etcd-cafile", "FILE", &self.etcd_cafile,
+             "Verify those servers by the CA in this file.", trait::file);
+  visit.flag("etcd-certfile", "FILE", &self.etcd_certfile,
+             "Show those servers this client certificate.", trait::file);
+  visit.flag("etcd-keyfile", "FILE", &self.etcd_keyfile,
+             "Read the key of that certificate from this file.", trait::file);
+}
+
 void TargetOptions::fields(TargetOptions& self, FieldVisitor visit, unsigned traits) {
   const unsigned file = traits | trait::file;
   visit.flag("passphrase-file", "FILE", &self.passphrase_file,

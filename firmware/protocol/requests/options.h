@@ -67,6 +67,19 @@ struct NetworkOptions {
   static void fields(NetworkOptions& self, FieldVisitor visit, unsigned traits = 0);
 };
 
+/// Where the API servers of a new cluster keep its objects.
+struct TopologyOptions {
+  std::optional<std::string> topology = {};
+  std::optional<std::int64_t> etcd_boards = {};
+  TextList etcd_servers = {};
+  std::optional<std::string> etcd_cafile = {};
+  std::optional<std::string> etcd_certfile = {};
+  std::optional<std::string> etcd_keyfile = {};
+
+  bool is_external() const { return topology == "external" || !etcd_servers.empty(); }
+  static void fields(TopologyOptions& self, FieldVisitor visit);
+};
+
 /// What opens a backup target and its backups.
 struct TargetOptions {
   std::optional<std::string> passphrase_file = {};

@@ -32,6 +32,7 @@ struct Adopt {
   bool no_pods = {};
   std::optional<std::string> witness = {};
   std::optional<std::int64_t> workers = {};
+  TopologyOptions topology = {};
   NetworkOptions network = {};
   bool dry_run = {};
   CommonOptions common = {};
@@ -59,6 +60,7 @@ struct Adopt {
                trait::console);
     visit.flag("workers", "N", &self.workers,
                "Make the last N boards workers, which only run pods.", trait::console);
+    TopologyOptions::fields(self.topology, visit);
     NetworkOptions::fields(self.network, visit, trait::console);
     visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit,
@@ -82,6 +84,7 @@ struct InitCluster {
   bool encrypt_secrets = {};
   bool pods = {};
   bool witness = {};
+  TopologyOptions topology = {};
   NetworkOptions network = {};
 
   static void fields(auto& self, auto visit) {
@@ -91,8 +94,9 @@ struct InitCluster {
     visit.flag("address", "IP/PREFIX,...", &self.addresses,
                "Give the boards these addresses. With --boards, the first one is enough.",
                trait::required);
-    visit.flag("boards", "N", &self.boards,
-               "Plan this many boards, from 1 to 7. The default is one for each address.");
+    visit.flag(
+        "boards", "N", &self.boards,
+        "Plan this many boards, of which at most 7 vote. The default is one for each address.");
     visit.flag("names", "NAME,...", &self.names, help::names);
     visit.flag("service-cidr", "10.96.0.0/16", &self.service_cidr, help::service_cidr);
     visit.flag("token", "tripod", &self.token, "Use this text as etcd's initial-cluster-token.");
@@ -101,6 +105,7 @@ struct InitCluster {
     visit.flag("encrypt-secrets", &self.encrypt_secrets, help::encrypt_secrets);
     visit.flag("pods", &self.pods, "Let the boards run pods.");
     visit.flag("witness", &self.witness, "Make the last board a witness, which only votes.");
+    TopologyOptions::fields(self.topology, visit);
     NetworkOptions::fields(self.network, visit);
   }
 };

@@ -126,6 +126,9 @@ class Cluster::Slow final : public os::Clock, public os::Addresses {
   Result<std::string> complete(const std::string& address) override {
     return addresses_.complete(address);
   }
+  Result<std::unique_ptr<os::AddressProbe>> open_probe(const std::string& address) override {
+    return addresses_.open_probe(address);
+  }
 
  private:
   os::Clock& clock_;

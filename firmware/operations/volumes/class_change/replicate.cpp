@@ -172,6 +172,8 @@ Command Replication::cancel() {
 }
 
 Task<Result<>> Replication::check_boards() {
+  if (cluster_.is_external())
+    co_return refuse("replicated volumes need the stacked topology, and this etcd is external");
   if (role_of(*context_, cluster_, facts_.board) == BoardRole::worker)
     co_return refuse(
         "its folder is on the worker {}, which cannot hold replicated volumes; back it up by "

@@ -10,9 +10,9 @@ namespace {
 
 constexpr std::size_t packet_bytes_max = 256;
 
-/// Lets through what names the address as the sender's or the target's: a board must not wake at
-/// each question on a busy segment.
-Result<PacketSocket> open_socket(int link, const Ip& address) {
+}  // namespace
+
+Result<PacketSocket> open_arp_socket(int link, const Ip& address) {
   std::uint32_t own = 0;
   for (std::size_t i = 0; i < 4; ++i) own = own << 8 | address.octets[i];
   sock_filter filter[] = {
@@ -26,8 +26,6 @@ Result<PacketSocket> open_socket(int link, const Ip& address) {
   return PacketSocket::open(link, ETH_P_ARP, filter);
 }
 
-}  // namespace
-
 AddressGuard::AddressGuard(Options options, linux_os::Loop& loop, PacketSocket socket)
     : options_(std::move(options)),
       loop_(loop),
@@ -38,7 +36,7 @@ AddressGuard::AddressGuard(Options options, linux_os::Loop& loop, PacketSocket s
 }
 
 Result<std::unique_ptr<AddressGuard>> AddressGuard::open(Options options, linux_os::Loop& loop) {
-  auto socket = TRY(open_socket(options.link.index, options.address.ip));
+  auto socket = TRY(open_arp_socket(options.link.index, options.address.ip));
   return std::unique_ptr<AddressGuard>(
       new AddressGuard(std::move(options), loop, std::move(socket)));
 }

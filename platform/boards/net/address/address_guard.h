@@ -12,6 +12,10 @@
 
 namespace tripod::boards {
 
+/// Lets through what names the address as the sender's or the target's: a board must not wake at
+/// each question on a busy segment.
+Result<PacketSocket> open_arp_socket(int link, const Ip& address);
+
 class AddressGuard {
  public:
   struct Options {

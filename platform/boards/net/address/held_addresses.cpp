@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "platform/boards/net/address/address_claim.h"
+#include "platform/boards/net/address/address_probe.h"
 #include "platform/boards/net/network_plan.h"
 #include "platform/boards/net/packet_socket.h"
 #include "platform/boards/net/route/own_addresses.h"
@@ -113,6 +114,11 @@ void HeldAddresses::announce(const std::string& address) {
   } else {
     announce_by_arp(ip, link);
   }
+}
+
+Result<std::unique_ptr<os::AddressProbe>> HeldAddresses::open_probe(const std::string& address) {
+  const Held* held = TRY(find(address));
+  return open_address_probe(held->ip, held->link);
 }
 
 Result<std::string> HeldAddresses::complete(const std::string& address) {

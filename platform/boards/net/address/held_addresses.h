@@ -20,6 +20,7 @@ class HeldAddresses final : public os::Addresses {
   void release(const std::string& address) override;
   void announce(const std::string& address) override;
   Result<std::string> complete(const std::string& address) override;
+  Result<std::unique_ptr<os::AddressProbe>> open_probe(const std::string& address) override;
 
  private:
   struct Held {

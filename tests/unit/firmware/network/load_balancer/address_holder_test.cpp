@@ -29,7 +29,7 @@ class Cluster {
           board(cluster.simulation, cluster.fabric, name, ip),
           addresses(cluster.segment, board.clock(), name),
           datagrams(cluster.datagram_fabric, board.queue(), ip),
-          client(cluster.api, board.clock(), {}),
+          client(cluster.api, board.clock(), {.user_agent = name}),
           holder({name, {ip, 10250}}, {client, services, slices, nodes, [] { return true; }},
                  board.world(), addresses, datagrams, metrics),
           scope(board.queue()) {
@@ -50,9 +50,11 @@ class Cluster {
 
   explicit Cluster(std::uint64_t seed = 1, std::string_view policy = "Cluster") : simulation(seed) {
     segment.lateness_max = 1s;
+    segment.reaches = std::bind_front(&Cluster::are_connected, this);
     for (int i = 0; i < 3; ++i) nodes.push_back(std::make_unique<Node>(*this, i));
     for (auto& node : nodes) offer(*node, policy);
     make_lease();
+    sample_overlap();
     simulation.run_for(10s);
   }
   ~Cluster() {
@@ -62,7 +64,37 @@ class Cluster {
     }
     simulation.run_for(1s);
     EXPECT_TRUE(holders().empty());
-    EXPECT_EQ(segment.conflicts(), 0);
+    EXPECT_LE(longest_overlap, overlap_max);
+  }
+
+  bool are_connected(const std::string& one, const std::string& other) const {
+    return sides.at(std::stoul(one)) == sides.at(std::stoul(other));
+  }
+  /// A client on their side of the link could reach both.
+  void sample_overlap() {
+    const std::vector<std::string> all = holders();
+    for (std::size_t one = 0; one < nodes.size(); ++one) {
+      const std::string name = std::to_string(one);
+      const std::string next = std::to_string((one + 1) % nodes.size());
+      const bool overlaps = std::ranges::contains(all, name) && std::ranges::contains(all, next) &&
+                            are_connected(name, next);
+      if (!overlaps) apart_at.at(one) = simulation.now();
+      longest_overlap = std::max(longest_overlap, simulation.now() - apart_at.at(one));
+    }
+    simulation.at(simulation.now() + 50ms, [this] { sample_overlap(); });
+  }
+  /// The API is on side 0.
+  void partition(std::array<int, 3> new_sides, bool has_quorum) {
+    sides = new_sides;
+    links.heal();
+    for (auto& from : nodes) {
+      for (auto& to : nodes)
+        if (!are_connected(from->name, to->name)) links.cut(from->ip, to->ip);
+    }
+    api.intercept = [this, has_quorum](const http::RequestHead& head) {
+      const std::string node(head.headers.get("user-agent"));
+      return has_quorum && sides.at(std::stoul(node)) == 0 ? 0 : 503;
+    };
   }
 
   static void offer(Node& node, std::string_view policy) {
@@ -111,6 +143,10 @@ class Cluster {
   sim::SimBoard server{simulation, fabric, "api", "192.168.1.10"};
   test::MemoryApi api{server.queue(), server.clock()};
   std::vector<std::unique_ptr<Node>> nodes;
+  std::array<int, 3> sides = {};
+  std::array<MonotonicTime, 3> apart_at = {};
+  Duration longest_overlap = {};
+  Duration overlap_max = {};
 };
 
 TEST(AddressHolder, one_node_holds_it_and_nothing_is_written_meanwhile) {
@@ -174,11 +210,90 @@ TEST(AddressHolder, an_excluded_node_hands_over) {
   EXPECT_NE(cluster.holder().name, former.name);
 }
 
-/// The cluster's end checks that there were never two.
-TEST(AddressHolder, never_two_holders_whatever_happens) {
+TEST(AddressHolder, without_a_quorum_the_holder_keeps_it_without_a_pause) {
+  Cluster cluster;
+  const std::string holder = cluster.holder().name;
+  cluster.put_endpoint(holder == "0" ? "1" : "0");
+  for (const bool is_away : {true, false}) {
+    cluster.set_api_away(is_away);
+    EXPECT_FALSE(cluster.simulation.run_until([&] { return !cluster.is_at(holder); }, 5min));
+  }
+}
+
+TEST(AddressHolder, without_a_quorum_only_a_node_with_pods_takes_a_vacant_address) {
+  for (const bool runs_pods : {false, true}) {
+    Cluster cluster;
+    cluster.overlap_max = 1s;
+    Cluster::Node& dead = cluster.holder();
+    const std::string survivor = dead.name == "0" ? "1" : "0";
+    cluster.put_endpoint(runs_pods ? survivor : dead.name);
+    cluster.simulation.run_for(1s);
+    dead.board.queue().set_paused(true);
+    cluster.set_api_away(true);
+    cluster.simulation.run_for(10s);
+    EXPECT_EQ(cluster.holders().size(), runs_pods ? 1U : 0U);
+    EXPECT_EQ(cluster.is_at(survivor), runs_pods);
+    dead.board.queue().set_paused(false);
+    cluster.set_api_away(false);
+    cluster.simulation.run_for(20s);
+    const json::Value& lease = *cluster.api.find("leases", lease_key);
+    EXPECT_EQ(cluster.holders(),
+              std::vector{std::string(json::get_string(lease, "spec", "holderIdentity"))});
+  }
+}
+
+TEST(AddressHolder, a_holder_that_has_lost_the_api_yields_to_the_elected_one) {
+  Cluster cluster;
+  cluster.overlap_max = 1s;
+  const std::string former = cluster.holder().name;
+  cluster.put_endpoint(former);
+  cluster.api.intercept = [&](const http::RequestHead& head) {
+    return head.headers.get("user-agent") == former ? 503 : 0;
+  };
+  EXPECT_FALSE(cluster.simulation.run_until([&] { return cluster.holders().empty(); }, 1min));
+  EXPECT_EQ(cluster.holders().size(), 1U);
+  EXPECT_NE(cluster.holder().name, former);
+  cluster.set_api_away(false);
+}
+
+/// One probe in twenty is lost, too.
+TEST(AddressHolder, in_a_thousand_partitions_two_holders_never_last_and_each_side_is_served) {
+  Duration longest{};
+  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+    SCOPED_TRACE(seed);
+    Cluster cluster(seed);
+    cluster.overlap_max = 4s;
+    sim::Random& random = cluster.simulation.random();
+    cluster.segment.reaches = [&](const std::string& one, const std::string& other) {
+      return cluster.are_connected(one, other) && !random.chance(0.05);
+    };
+    const std::string with_pods = std::to_string(random.below(3));
+    cluster.put_endpoint(with_pods);
+    for (int step = 0; step < 20; ++step) {
+      const auto side = [&] { return static_cast<int>(random.below(2)); };
+      cluster.partition({side(), side(), side()}, random.chance(0.6));
+      Cluster::Node& frozen = *cluster.nodes[static_cast<std::size_t>(random.below(3))];
+      frozen.board.queue().set_paused(random.chance(0.3));
+      cluster.simulation.run_for(random.between(0s, 8s));
+      frozen.board.queue().set_paused(false);
+      if (random.chance(0.5)) continue;
+      cluster.simulation.run_for(20s);
+      EXPECT_TRUE(std::ranges::any_of(cluster.holders(), [&](const std::string& holder) {
+        return cluster.are_connected(holder, with_pods);
+      })) << step;
+    }
+    longest = std::max(longest, cluster.longest_overlap);
+  }
+  std::printf("two holders lasted %.2f s at most\n",
+              std::chrono::duration<double>(longest).count());
+}
+
+/// The cluster's end checks how long there were two.
+TEST(AddressHolder, two_holders_never_last_whatever_happens) {
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
     SCOPED_TRACE(seed);
     Cluster cluster(seed);
+    cluster.overlap_max = 4s;
     sim::Random& random = cluster.simulation.random();
     cluster.api.lose_answer = [&](const http::RequestHead&) { return random.chance(0.05); };
     for (int step = 0; step < 60; ++step) {

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "firmware/etcd/local_client.h"
 #include "firmware/kube/bootstrap/token.h"
 #include "firmware/node/provisioning/board_records.h"
 #include "platform/http/in_process.h"
@@ -91,7 +92,8 @@ class ServiceTest : public testing::Test {
     serve(&cluster_.member(0));
   }
   void serve(etcd::Member* member) {
-    service_.emplace(config_, authorities_, member, api_, watched());
+    service_.emplace(config_, authorities_, ProvisioningService::Etcd{store_, store_, member}, api_,
+                     watched());
   }
 
   os::World watched() {
@@ -179,6 +181,7 @@ class ServiceTest : public testing::Test {
   std::size_t spare() { return cluster_.leader() == 1 ? 2 : 1; }
 
   etcd::SimCluster cluster_{5};
+  etcd::LocalClient store_{(cluster_.leader(), cluster_.member(0))};
   WatchedLane lane_{cluster_.board(0).queue()};
   WatchedEntropy entropy_{cluster_.board(0).entropy(), lane_};
   Nobody nobody_;
@@ -196,7 +199,7 @@ TEST_F(ServiceTest, the_kubelet_of_a_worker_gets_no_name_that_others_are_reached
   put("/pki/apiserver.crt", api->certificate_pem);
   for (const std::string name : {"pi", "k8s", "node2", "kubernetes", "localhost", "tripod"}) {
     ASSERT_TRUE(cluster_.wait(
-        write_board_record(&cluster_.member(0), {name, BoardRole::worker, "10.0.0.9"})));
+        write_board_record(&store_, BoardRole::member, {name, BoardRole::worker, "10.0.0.9"})));
     const auto answer = cluster_.wait(service_->answer(
         {.method = "POST",
          .path = "/tripod/v1/workers/" + name + "/certificates",
