@@ -1,7 +1,7 @@
 tripod_library(cli COLD
   SOURCES
     arguments.cpp cli.cpp command_table.cpp commands/image.cpp commands/install.cpp commands/reset.cpp
-    commands/snapshot.cpp
+    commands/components.cpp commands/snapshot.cpp
     completion.cpp dispatch.cpp error_text.cpp help.cpp terminal.cpp
   DEPS
     tripod_appliance tripod_console tripod_monitor tripod_operations tripod_etcd_backup tripod_kubelet_images

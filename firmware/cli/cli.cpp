@@ -18,6 +18,7 @@
 #include "firmware/management/version.h"
 #include "firmware/monitor/health_monitor.h"
 #include "firmware/node/check_files.h"
+#include "firmware/node/components/flags.h"
 #include "firmware/node/config/config.h"
 #include "firmware/node/config/plausible.h"
 #include "firmware/node/config/stored_data.h"
@@ -299,6 +300,13 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   linux_os::log_backtrace_on_crash();
   // The kernel starts process 1 with arguments of its own.
   if (appliance::is_board(program)) appliance::run_board(std::string(version));
+  // A link with a component's name stands for that command.
+  if (const std::string_view name = program.substr(program.rfind('/') + 1);
+      std::ranges::contains(names_of(node::Component()), name)) {
+    std::vector<std::string> words = {std::string(name)};
+    words.insert(words.end(), arguments.begin(), arguments.end());
+    return dispatch("tripod", words);
+  }
   if (arguments.empty()) return wrong_usage("expected a command");
   const std::string& command = arguments[0];
   if (program == "/proc/self/exe")

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/cli/cli.h"
+#include "firmware/cli/commands/components.h"
 #include "firmware/cli/commands/image.h"
 #include "firmware/cli/commands/install.h"
 #include "firmware/cli/commands/reset.h"
@@ -40,6 +41,11 @@ constexpr CommandRow program_row(Topic topic, Program program) {
   return {protocol::request_type<Request>(), topic, program};
 }
 
+template <node::Component component>
+int run_as(std::string_view, std::span<const std::string> arguments) {
+  return run_component(component, arguments);
+}
+
 constexpr CommandRow operation_row(const operations::CatalogEntry& entry) {
   return {entry.type, entry.topic, entry.operation};
 }
@@ -69,6 +75,11 @@ constexpr CommandRow local_rows[] = {
     local_row<image_remove>(Topic::images),
     program_row<protocol::RunBoard>(Topic::other, run_server),
     program_row<protocol::Supervise>(Topic::other, supervise),
+    program_row<protocol::RunEtcd>(Topic::other, run_as<node::Component::etcd>),
+    program_row<protocol::RunApiServer>(Topic::other, run_as<node::Component::apiserver>),
+    program_row<protocol::RunControllerManager>(Topic::other,
+                                                run_as<node::Component::controller_manager>),
+    program_row<protocol::RunScheduler>(Topic::other, run_as<node::Component::scheduler>),
     program_row<protocol::PrintCompletion>(Topic::other, print_completion),
     program_row<protocol::PrintVersion>(Topic::other, print_version),
     program_row<protocol::PrintHelp>(Topic::other, print_help),

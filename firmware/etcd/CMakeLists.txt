@@ -26,4 +26,4 @@ tripod_library(etcd
           server/upkeep/alarms.cpp server/upkeep/auto_compaction.cpp server/upkeep/comparison.cpp
           server/upkeep/corruption.cpp server/upkeep/housekeeper.cpp server/upkeep/space_recovery.cpp
           server/upkeep/state_pages.cpp server/upkeep/upkeep.cpp
-  DEPS tripod_etcd_auth tripod_etcd_mvcc tripod_etcd_peer tripod_raft tripod_grpc tripod_pki)
+  DEPS tripod_etcd_auth tripod_etcd_mvcc tripod_etcd_peer tripod_raft tripod_grpc tripod_ini tripod_pki)

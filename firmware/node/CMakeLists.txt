@@ -11,6 +11,7 @@ tripod_library(node COLD
   SOURCES
     balancing/address_service.cpp balancing/balancing.cpp balancing/etcd_record.cpp
     balancing/leader_placement.cpp balancing/lifetime_support.cpp
+    components/component_config.cpp components/elected_component.cpp components/flag_table.cpp components/flags.cpp
     containment/containment.cpp containment/crash_history.cpp damage/damage_record.cpp damage/damage_recorder.cpp
     health/claim_listing.cpp health/server_health.cpp health/standalone_monitor.cpp
     check_files.cpp common_names.cpp etcd_prefix.cpp external_etcd.cpp failover.cpp member_status.cpp role_label.cpp

@@ -167,6 +167,7 @@ struct Node::Parts {
   std::unique_ptr<Failover> failover;
   std::optional<RoleLabel> role_label;
   std::unique_ptr<http::Server> pods_http;
+  std::optional<std::string> component_ip;  // none on a board
   bool started = false;
   std::string waits_for;  // while it starts
   std::unique_ptr<LocalHttp> local;
@@ -313,6 +314,10 @@ void Node::use_relay(os::Relay& relay) {
   parts_->relay = &relay;
 }
 
+void Node::run_as_component(std::string api_ip) {
+  parts_->component_ip = std::move(api_ip);
+}
+
 void Node::use_pods(const PodMachine& machine) {
   parts_->pod_machine.emplace(machine);
 }
@@ -332,8 +337,10 @@ void Node::observe_turn(Duration worked) {
 }
 
 Task<Result<>> Node::start() {
-  CO_TRY(start_local_http());
-  make_notifier();
+  if (!parts_->component_ip) {
+    CO_TRY(start_local_http());
+    make_notifier();
+  }
   if (parts_->config.is_worker()) CO_TRY(co_await start_worker());
   using Start = Task<Result<>> (Node::*)();
   const std::pair<Role, Start> steps[] = {{Role::etcd, &Node::start_etcd},
@@ -508,7 +515,8 @@ Result<> Node::serve_updates(http::Handler& next) {
   p.api_http = p.serve(*p.update_door, "apiserver",
                        accept_with(p.world, p.server_context(), &p.door), api_caller);
   const std::uint16_t& port = p.config.apiserver.options.secure_port;
-  auto bound = p.api_http->listen(p.world.network, {p.config.address(), port});
+  auto bound =
+      p.api_http->listen(p.world.network, {p.component_ip.value_or(p.config.address()), port});
   if (!bound) return wrap(p.config.where(&port), bound.error());
   return {};
 }

@@ -55,6 +55,9 @@ class Node {
   void use_addresses(os::Addresses& addresses);
   /// What the connections of clients pass through; likewise. A board that balances needs it.
   void use_relay(os::Relay& relay);
+  /// For a component with upstream's command line: it has no local port, and its API server
+  /// listens at `api_ip`, which may differ from the advertised address.
+  void run_as_component(std::string api_ip);
   /// What runs pods; likewise. A board with the role kubelet needs it.
   void use_pods(const PodMachine& machine);
   /// Tells how the last process ended; likewise. Without it, nothing is put in quarantine.

@@ -13,6 +13,7 @@ tripod_library(boards COLD
           backup/snapshot/folder_scan.cpp backup/snapshot/folder_view.cpp backup/snapshot/freezer.cpp
           backup/snapshot/staged_files.cpp
           net/address/address_claim.cpp net/address/address_guard.cpp net/address/address_probe.cpp
+          net/source_address.cpp
           net/address/held_addresses.cpp
           net/dhcp/dhcp_client.cpp net/dhcp/dhcp_message.cpp net/dhcp/dhcp_session.cpp net/ip.cpp
           net/mdns/mdns_answers.cpp net/mdns/mdns_message.cpp net/mdns/mdns_probe.cpp net/mdns/mdns_responder.cpp

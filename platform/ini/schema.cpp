@@ -216,7 +216,7 @@ std::string expectation(const Setting& setting) {
     case Kind::cidr: return "an IP address and a prefix length, for example 10.96.0.0/16";
     case Kind::addresses: return "a list of IP:port, for example 127.0.0.11:6444, 127.0.0.12:6444";
     case Kind::urls:
-      return "a list of URLs with IP addresses and ports, for example https://127.0.0.1:2379";
+      return "a list of URLs with hosts and ports, for example https://127.0.0.1:2379";
     case Kind::path: return "a path";
     case Kind::list:
       return setting.accepts.empty()
@@ -486,6 +486,24 @@ Result<std::chrono::milliseconds> parse_duration(std::string_view text) {
   return total;
 }
 
+namespace {
+
+/// The last label has a letter, so that no mistyped IPv4 address passes for a name.
+bool is_host_name(std::string_view text) {
+  const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
+  const auto is_label = [&](std::string_view label) {
+    return !label.empty() && std::ranges::all_of(label, [&](char c) {
+      return is_letter(c) || (c >= '0' && c <= '9') || c == '-' || c == '_';
+    });
+  };
+  if (text.ends_with('.')) text.remove_suffix(1);
+  const std::vector<std::string_view> labels = split(text, '.');
+  return !text.empty() && text.size() <= 253 && std::ranges::all_of(labels, is_label) &&
+         std::ranges::any_of(labels.back(), is_letter);
+}
+
+}  // namespace
+
 Result<Url> parse_url(std::string_view text) {
   std::string_view rest = text;
   Url url;
@@ -498,8 +516,10 @@ Result<Url> parse_url(std::string_view text) {
     return fail(ErrorCode::invalid, std::format("\"{}\": expected http:// or https://", text));
   }
   if (rest.ends_with('/')) rest.remove_suffix(1);
-  auto address = TRY(os::parse_address(rest));
-  url.address = std::move(address);
+  const std::string_view host = rest.substr(0, rest.find(':'));
+  const auto port = to_number<std::uint16_t>(rest.substr(std::min(host.size() + 1, rest.size())));
+  url.address = is_host_name(host) && port ? os::Address{std::string(host), *port}
+                                           : TRY(os::parse_address(rest));
   return url;
 }
 

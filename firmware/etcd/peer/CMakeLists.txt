@@ -1,3 +1,3 @@
 tripod_library(etcd_peer
-  SOURCES certificate.cpp discover.cpp link.cpp transport.cpp
+  SOURCES certificate.cpp dial.cpp discover.cpp link.cpp transport.cpp
   DEPS tripod_etcd_api tripod_async tripod_os tripod_pki tripod_quota tripod_snappy)

@@ -1,5 +1,6 @@
 #include "firmware/etcd/peer/discover.h"
 
+#include "firmware/etcd/peer/dial.h"
 #include "platform/async/sync.h"
 
 namespace tripod::etcd::peer {
@@ -18,7 +19,7 @@ GuestConnection::~GuestConnection() {
 }
 
 Task<Result<>> GuestConnection::open(os::World world, PeerTls tls, os::Address address) {
-  auto stream = CO_TRY(co_await async::connect(world.network, address));
+  auto stream = CO_TRY(co_await connect_to_peer(&world.network, address));
   if (tls.connect) stream = CO_TRY(co_await tls.connect(std::move(stream), address.ip));
   link_ = std::make_shared<Link>(world.executor, std::move(stream), Link::Limits{});
   link_->start(

@@ -4,6 +4,7 @@
 
 #include "firmware/etcd/api/wire.h"
 #include "firmware/etcd/peer/certificate.h"
+#include "firmware/etcd/peer/dial.h"
 #include "firmware/etcd/peer/discover.h"
 #include "platform/async/sync.h"
 #include "platform/snappy/snappy.h"
@@ -392,7 +393,7 @@ Task<void> Transport::dial(Outgoing* peer) {
 /// Connects, secures, and exchanges hellos.
 Task<Result<std::shared_ptr<Link>>> Transport::open(os::Address address, Outgoing* peer) {
   auto stream = co_await async::with_timeout(world_.clock, connect_limit,
-                                             async::connect(world_.network, address));
+                                             connect_to_peer(&world_.network, address));
   if (!stream) co_return std::unexpected(stream.error());
   if (setup_.tls.connect) {
     stream = co_await setup_.tls.connect(std::move(*stream), address.ip);

@@ -5,6 +5,7 @@
 
 #include "firmware/kubelet/guard/thresholds.h"
 #include "firmware/node/config/contradictions.h"
+#include "firmware/node/config/entries.h"
 #include "firmware/node/config/problems.h"
 #include "platform/base/text.h"
 #include "platform/ini/form.h"
@@ -89,32 +90,13 @@ std::expected<Config, ini::Problems> read_entries(std::span<const ini::Entry> en
 }  // namespace
 
 Result<EtcdServer> parse_endpoint(std::string_view text) {
-  const auto wrong = [&] {
-    return fail(
-        ErrorCode::invalid,
-        std::format("\"{}\": expected http:// or https:// with a host and a port, for example "
-                    "https://192.168.1.21:2379",
-                    text));
-  };
-  EtcdServer server;
-  if (auto url = ini::parse_url(text)) {
-    if (url->address.port == 0) return wrong();
+  if (const auto url = ini::parse_url(text); url && url->address.port != 0)
     return EtcdServer{.tls = url->tls, .host = url->address.ip, .port = url->address.port};
-  }
-  server.tls = text.starts_with("https://");
-  if (!server.tls && !text.starts_with("http://")) return wrong();
-  text.remove_prefix(server.tls ? 8 : 7);
-  const std::size_t colon = text.find(':');
-  if (colon == std::string_view::npos || colon == 0 || colon > 253) return wrong();
-  server.host = text.substr(0, colon);
-  const bool named = std::ranges::all_of(server.host, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '.';
-  });
-  text.remove_prefix(colon + 1);
-  server.port = to_number<std::uint16_t>(text).value_or(0);
-  if (!named || server.port == 0) return wrong();
-  return server;
+  return fail(
+      ErrorCode::invalid,
+      std::format("\"{}\": expected http:// or https:// with a host and a port, for example "
+                  "https://192.168.1.21:2379",
+                  text));
 }
 
 Result<etcd::AutoCompactionSetting> parse_auto_compaction(etcd::AutoCompactionSetting::Mode mode,
@@ -201,9 +183,12 @@ Result<Config> load_config(BytesView text, const std::string& file,
     auto entry = TRY(ini::parse_argument(argument));
     entries.push_back(std::move(entry));
   }
-  auto config = read_entries(entries);
-  if (!config) return config.error().error();
-  return std::move(*config);
+  return load_entries(entries);
+}
+
+Result<Config> load_entries(std::span<const ini::Entry> entries) {
+  return read_entries(entries).transform_error(
+      [](const ini::Problems& problems) { return problems.error().error(); });
 }
 
 ini::Problems find_config_problems(BytesView text) {

@@ -66,6 +66,13 @@ class Checker {
     return std::move(problems_);
   }
 
+  ini::Problems check_elected() {
+    check_election(config_.controller_manager.leader_election);
+    check_election(config_.scheduler.leader_election);
+    check_controllers();
+    return std::move(problems_);
+  }
+
  private:
   void wrong(const void* field, std::string_view what, std::string_view for_form = {}) {
     add_problem(problems_, config_, field, what, for_form);
@@ -248,6 +255,14 @@ class Checker {
     const etcd::Options& options = etcd.options;
     need({&options.advertise_client_urls, &options.initial_advertise_peer_urls});
     if (!config_.joins()) need({&options.initial_cluster});
+    for (const auto* urls :
+         {&etcd.listen_client_urls, &etcd.listen_metrics_urls, &options.listen_peer_urls}) {
+      const auto has_name = [](const ini::Url& url) {
+        return !os::parse_address(url.address.to_string());
+      };
+      if (std::ranges::any_of(ini::parse_urls(*urls), has_name))
+        wrong(urls, "expected IP addresses to listen at, for example https://127.0.0.1:2379");
+    }
     check_schemes(etcd.listen_client_urls, options.advertise_client_urls);
     check_schemes(options.listen_peer_urls, options.initial_advertise_peer_urls);
     if (any_tls(etcd.listen_client_urls) || any_tls(etcd.listen_metrics_urls))
@@ -651,6 +666,10 @@ Result<> check_shared_address(const Config& config, const std::string& text) {
 
 ini::Problems find_contradictions(const Config& config) {
   return Checker(config).check();
+}
+
+ini::Problems find_elected_contradictions(const Config& config) {
+  return Checker(config).check_elected();
 }
 
 }  // namespace tripod::node

@@ -7,6 +7,8 @@
 namespace tripod::node {
 
 ini::Problems find_contradictions(const Config& config);
+/// Only those of a controller manager or a scheduler that runs as a process of its own.
+ini::Problems find_elected_contradictions(const Config& config);
 
 /// Fails on an address that all boards cannot share ("192.168.1.10/24"), as far as this board's
 /// configuration tells.

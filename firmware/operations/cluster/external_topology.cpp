@@ -9,6 +9,7 @@
 #include "firmware/operations/cluster/drain.h"
 #include "firmware/operations/cluster/tokens.h"
 #include "firmware/operations/cluster/workers.h"
+#include "firmware/operations/operations.h"
 #include "platform/base/text.h"
 
 namespace tripod::operations {

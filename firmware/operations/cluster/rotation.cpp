@@ -215,7 +215,8 @@ Task<Result<Plan>> check_rotation(Context* context, const Cluster* cluster,
   std::vector<Change> changes;
   for (const Board& board : *boards) {
     const Change change = CO_TRY(co_await draft_change(context, board));
-    CO_TRY(check_files_can_rotate(*cluster, CO_TRY(change.base.config())));
+    const node::Config config = CO_TRY(change.base.config());
+    CO_TRY(check_files_can_rotate(*cluster, config));
     if (request->finish && begun) CO_TRY(check_first_step(change, *begun));
     CO_TRY(co_await check_change(context, change));
     changes.push_back(change);

@@ -37,6 +37,47 @@ struct Supervise {
   }
 };
 
+/// The flags of these four are upstream's (node/components/flags.h).
+struct ComponentArguments {
+  TextList flags = {};
+
+  static void fields(auto& self, auto visit) {
+    visit.argument(
+        "--flag=value", &self.flags,
+        "Give upstream's flags. tripod honours each one, warns that it has no effect, or "
+        "refuses it.");
+  }
+};
+
+struct RunEtcd : ComponentArguments {
+  static constexpr std::string_view command = "etcd";
+  static constexpr std::string_view summary = "Run one etcd member, with etcd's flags.";
+  static constexpr std::string_view example =
+      "tripod etcd --name a --initial-cluster a=http://pi-1:2380,b=http://pi-2:2380";
+};
+
+struct RunApiServer : ComponentArguments {
+  static constexpr std::string_view command = "kube-apiserver";
+  static constexpr std::string_view summary = "Run one API server, with upstream's flags.";
+  static constexpr std::string_view example =
+      "tripod kube-apiserver --etcd-servers=http://127.0.0.1:2379 --client-ca-file=ca.crt "
+      "--tls-cert-file=api.crt --tls-private-key-file=api.key";
+};
+
+struct RunControllerManager : ComponentArguments {
+  static constexpr std::string_view command = "kube-controller-manager";
+  static constexpr std::string_view summary = "Run one controller manager, with upstream's flags.";
+  static constexpr std::string_view example =
+      "tripod kube-controller-manager --kubeconfig=controller-manager.conf --leader-elect=true";
+};
+
+struct RunScheduler : ComponentArguments {
+  static constexpr std::string_view command = "kube-scheduler";
+  static constexpr std::string_view summary = "Run one scheduler, with upstream's flags.";
+  static constexpr std::string_view example =
+      "tripod kube-scheduler --kubeconfig=scheduler.conf --leader-elect=true";
+};
+
 struct PrintCompletion {
   static constexpr std::string_view command = "completion";
   static constexpr std::string_view summary = "Print the script for a shell's completion.";

@@ -7,26 +7,13 @@
 #include "platform/base/check.h"
 #include "platform/base/hash/sha1.h"
 #include "platform/base/text.h"
+#include "platform/ini/schema.h"
 
 namespace tripod::etcd {
 
 Result<os::Address> parse_url(std::string_view url) {
-  const auto invalid = [&] {
-    return fail(
-        ErrorCode::invalid,
-        std::format("URL \"{}\": expected https://ADDRESS:PORT with a numeric address", url));
-  };
-  std::string_view rest = url;
-  for (const std::string_view scheme : {"https://", "http://"}) {
-    if (rest.starts_with(scheme)) {
-      rest.remove_prefix(scheme.size());
-      if (rest.ends_with('/')) rest.remove_suffix(1);
-      auto address = os::parse_address(rest);
-      if (!address) return invalid();
-      return address;
-    }
-  }
-  return invalid();
+  if (auto parsed = ini::parse_url(url)) return std::move(parsed->address);
+  return fail(ErrorCode::invalid, std::format("URL \"{}\": expected https://HOST:PORT", url));
 }
 
 MemberId member_id_of(std::vector<std::string> peer_urls, std::string_view token) {
