@@ -168,6 +168,7 @@ struct Node::Parts {
   std::optional<RoleLabel> role_label;
   std::unique_ptr<http::Server> pods_http;
   std::optional<std::string> component_ip;  // none on a board
+  bool has_lost_history = false;
   bool started = false;
   std::string waits_for;  // while it starts
   std::unique_ptr<LocalHttp> local;
@@ -440,11 +441,15 @@ etcd::Client& Node::store() {
       return tls::connect(world, context->now, std::move(lower), std::move(host));
     };
     etcd::RemoteOptions options = etcd_remote_options(p.config, p.world.entropy, std::move(secure));
-    // After a restore, the caches may be ahead of etcd. A supervisor starts the server again.
-    if (!p.config.supervisor_token.empty() && on_end_)
-      options.on_other_cluster = [this] {
-        on_end_({ErrorCode::conflict, "restarting, because the external etcd has been restored"});
-      };
+    // The caches would be ahead of etcd, and hide new writes. Only a supervisor is sure to start
+    // the server again, so without one a restore with a raised revision ends nothing.
+    options.pins_cluster = !p.config.supervisor_token.empty();
+    options.on_history_lost = [this] {
+      if (on_end_ && !std::exchange(parts_->has_lost_history, true))
+        on_end_({ErrorCode::conflict,
+                 "the external etcd has been restored or recovered, so this API server must start "
+                 "again"});
+    };
     p.remote_etcd = std::make_unique<etcd::RemoteClient>(p.world, std::move(options));
     p.external_etcd.emplace(p.config, *p.remote_etcd, p.world);
   }

@@ -99,12 +99,28 @@ Result<std::string> key_pem(Key& key) {
   return std::string(reinterpret_cast<const char*>(text.data()));
 }
 
-/// Issuers are found by the bytes of their names, so only a name that issue() writes again exactly
-/// will do.
-bool plain_name(const mbedtls_x509_name& name) {
-  std::string_view oid(reinterpret_cast<const char*>(name.oid.p), name.oid.len);
-  return oid == MBEDTLS_OID_AT_CN && name.val.tag == MBEDTLS_ASN1_UTF8_STRING &&
-         name.next == nullptr;
+/// Issuers are found by the bytes of their names. So each value is written as RFC 4514 has it for
+/// DER, which keeps its string type: kubeadm, for one, uses PrintableString.
+Result<std::string> exact_name(const mbedtls_x509_name& first) {
+  const auto unsupported = fail(
+      ErrorCode::unsupported,
+      "the authority's name repeats an attribute, or has several in one part, or a very long one");
+  std::array<char, 2048> text{};
+  if (mbedtls_x509_dn_gets(text.data(), text.size(), &first) <= 0 ||
+      std::string_view(text.data()).contains(" + "))
+    return unsupported;
+  std::string out;
+  for (const mbedtls_x509_name* name = &first; name != nullptr; name = name->next) {
+    constexpr std::size_t short_length_max = 127;
+    if (mbedtls_oid_get_numeric_string(text.data(), text.size(), &name->oid) <= 0 ||
+        name->val.len > short_length_max || ("," + out).contains(std::format(",{}=", text.data())))
+      return unsupported;
+    out += std::format("{}{}=#{:02x}{:02x}", out.empty() ? "" : ",", text.data(), name->val.tag,
+                       name->val.len);
+    for (const unsigned char byte : std::span(name->val.p, name->val.len))
+      out += std::format("{:02x}", byte);
+  }
+  return out;
 }
 
 /// Who signs what for how long; shared by an authority's own certificate and those it issues.
@@ -244,10 +260,7 @@ Result<Authority> Authority::open(KeyPair pair, os::Entropy& entropy) {
   if (mbedtls_x509_crt_get_ca_istrue(&certificate.context) != 1) {
     return fail(ErrorCode::invalid, "the certificate is not an authority's");
   }
-  if (!plain_name(certificate.context.subject)) {
-    return fail(ErrorCode::unsupported,
-                "the authority's name is more than one common name (CN) in UTF-8");
-  }
+  TRY(exact_name(certificate.context.subject));
   return Authority(std::move(pair));
 }
 
@@ -259,7 +272,9 @@ Result<> prepare(Writer& writer, const CertificateRequest& request, const std::s
   CHECK(request.server || request.client);
   auto facts = TRY(describe(own_pem));
   auto subject = distinguished_name(request.common_name, request.organization);
-  auto issuer = distinguished_name(facts.common_name, "");
+  Certificate own;
+  TRY(x509::append_certificates(own.context, own_pem));
+  auto issuer = exact_name(own.context.subject);
   if (!subject) return std::unexpected(subject.error());
   if (!issuer) return std::unexpected(issuer.error());
   const WallTime end_at = std::min<WallTime>(now + request.lifetime, facts.not_after);

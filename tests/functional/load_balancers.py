@@ -1,12 +1,12 @@
 """Services of type LoadBalancer on three boards that run pods. This process is a laptop on their network: it visits a web application
 with a database, and asks by ARP who has the address. Gaps are printed, not judged. `TRIPOD_FAILOVERS=10` cuts the power of so many
-holders in turn, of the IPv4 and of the IPv6 address."""
+holders in turn, of the IPv4 and of the IPv6 address. `TRIPOD_OUTAGE_SECONDS=300` keeps two boards off for so long."""
 
 import itertools
 import os
 import time
 
-from harness import run
+from harness import Background, peer, run
 from netlab import ip
 from pod_lab import Boards, apply, fresh_namespace
 from virtual_address import LabLink, Witness
@@ -17,7 +17,8 @@ PLACE = Boards(3)
 IPV6 = "fd00:5::"  # the link's second network
 LONG = True
 FAILOVERS = int(os.environ.get("TRIPOD_FAILOVERS", "2"))
-SECONDS_MAX = 240 + 60 * FAILOVERS
+OUTAGE_SECONDS = int(os.environ.get("TRIPOD_OUTAGE_SECONDS", "25"))
+SECONDS_MAX = 240 + 60 * FAILOVERS + OUTAGE_SECONDS
 
 
 def dual_stack(lab):
@@ -99,6 +100,45 @@ def test_a_local_service_is_held_where_its_pod_is(t):
         t.kubectl("delete", "pod", "who", "-n", name_space)
         t.eventually("nobody answers without a pod", lambda: witness.holder() is None)
     assert not witness.conflicts(), witness.conflicts()
+    give_back(t, name_space)
+
+
+def test_an_application_outlives_the_quorum(t):
+    """The survivor did not hold the address. Its server then restarts, and its pods still find each other by name."""
+    name_space, lab = fresh_namespace(t), t.cluster.lab
+    start_shop(t, name_space)
+    apply(t, name_space, service("web", "web", type="LoadBalancer"))
+    address = address_of(t, name_space, "web")
+    wait_everywhere(t, name_space, "web", "db")
+    witness = watch_arp(t, address)
+    first = holder(t, witness)
+    survivor, second = (board for board in t.cluster.boards if board is not first)
+
+    def is_served():
+        ip("neigh", "flush", "dev", lab.tag)
+        return page(address) == "stock"
+
+    with Background([peer("kubectl-1.32"), "--kubeconfig", survivor.kubeconfig, "get", "--raw", "/api/v1/namespaces?watch=1"]) as watch:
+        watch.wait_for_line("the first event", lambda line: "ADDED" in line)
+        for board in (first, second):
+            t.cluster.power_off(board)
+        began = time.monotonic()
+        t.eventually("the survivor serves", is_served, 60)
+        print(f"         served again after {time.monotonic() - began:.1f} s")
+        t.eventually("the watch ends", lambda: watch.child.poll() is not None)
+    survivor.kill()
+    survivor.start()
+    t.eventually("its new server runs", lambda: survivor.get("/livez"))
+    time.sleep(max(10, began + OUTAGE_SECONDS - time.monotonic()))
+    served = [is_served() for _ in range(5)]
+    for board in (first, second):
+        t.cluster.power_on(board)
+    t.cluster.wait_ready(60)
+    assert all(served), served
+    t.cluster.wait_balancer()
+    wait_everywhere(t, name_space, "web", "db")
+    t.eventually("one board has the address", lambda: sum(f" {address}/" in run(["ip", "-n", name, "address"]).out for name in lab.names) == 1, 60)
+    t.eventually("the shop is served", is_served, 60)
     give_back(t, name_space)
 
 

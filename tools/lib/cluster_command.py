@@ -17,8 +17,9 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 from cluster_console import open_console  # noqa: E402
-from supervised_cluster import SupervisedBoard, SupervisedCluster, command_line  # noqa: E402
-from tripod_cluster import (API_PORT, BALANCER_PORT, OPERATORS_CLIENTS, ROOT, TOPOLOGIES, ClusterError, end_rules,  # noqa: E402
+from drill import Drill, Limits  # noqa: E402
+from supervised_cluster import Supervised, SupervisedBoard, SupervisedCluster, command_line  # noqa: E402
+from tripod_cluster import (API_PORT, BALANCER_PORT, OPERATORS_CLIENTS, ROOT, TOPOLOGIES, ClusterError, Process, end_rules,  # noqa: E402
                             peer, wait_for)
 
 
@@ -146,7 +147,7 @@ def check_not_reset(process, options) -> None:
 
 
 def check_migrated(process, options) -> None:
-    if isinstance(process, SupervisedBoard) and not process.pki.exists():
+    if isinstance(process, Supervised) and not process.pki.exists():
         raise ClusterError(f"{process.name} was set up by an earlier release; this updates it, and keeps its data: {hint(options, 'up')}")
 
 
@@ -208,7 +209,7 @@ def print_next(cluster, options):
     peers = Path(peer("kubectl")).parent
     here = shlex.quote(os.path.relpath(cluster.folder))
     others = direct(cluster, cluster.boards[0])
-    backup = "" if cluster.stores else f"\n  tripod backup {shlex.quote(os.path.relpath(cluster.folder.with_suffix('.backup')))}"
+    backup = shlex.quote(os.path.relpath(cluster.folder.with_suffix(".backup")))
     if cluster.virtual_ip:
         balances = "One board answers there, board 1 when it is well; each answers for itself on"
         balances += f" {API_PORT}:\n{direct(cluster, None)}"
@@ -225,7 +226,8 @@ def print_next(cluster, options):
   tripod status
   tripod dashboard
   tripod logs board-1
-  tripod config set node.log-level=debug{backup}
+  tripod config set node.log-level=debug
+  tripod backup {backup}
 
   kubectl get nodes
   kubectl create deployment web --image=nginx --replicas=3
@@ -233,6 +235,7 @@ def print_next(cluster, options):
   etcdctl put name john; etcdctl get name
   etcdctl endpoint status -w table
 
+  {hint(options, "drill")}          kills each board in turn, and shows the failovers
   {hint(options, "status")}         kill 1 | start 1 | logs 1 -f         down
 """)
     if cluster.pods:
@@ -389,11 +392,23 @@ def act(options):
         print(f"{process.name} resumed")
 
 
+def drill(options: argparse.Namespace) -> None:
+    cluster = open_cluster(options)
+    if not cluster.virtual_ip:
+        raise ClusterError(f"this cluster has no address that outlives board 1; make a new one: {hint(options, 'down --wipe')}")
+
+    def cut_power(board: Process) -> None:
+        board.kill()
+        end_rules(board)
+
+    Drill(cluster, cut_power, lambda board: board.start(), Limits()).run()
+
+
 def replace(options):
     """What one does when the card of a board died."""
     cluster = open_cluster(options)
     if cluster.stores:
-        raise ClusterError("only boards with a member of etcd of their own are replaced")
+        raise ClusterError("this replaces only the boards of the stacked topology")
     board = cluster.board(int(options.name)) if options.name.isdigit() else process_of(cluster, options.name)
     if board not in cluster.boards:
         raise ClusterError(f"`{options.name}`: expected a board's number")
@@ -451,6 +466,7 @@ def arguments():
     command = add("down", "stop everything; the data stays", down)
     command.add_argument("--wipe", action="store_true", help="remove the data too")
     add("status", "one line per process", status)
+    add("drill", "kill each board in turn under writes, time the failovers, and check that nothing is lost", drill)
     for name, text in (("kill", "SIGKILL: a power cut"), ("stop", "SIGTERM, and wait"),
                        ("start", "start, and wait until ready"), ("pause", "SIGSTOP"), ("resume", "SIGCONT")):
         command = add(name, text, act)

@@ -12,12 +12,14 @@ import sys
 import termios
 import tty
 from pathlib import Path
+from typing import Any
 
 sys.dont_write_bytecode = True
 import board_rows  # noqa: E402
 import debian_archive  # noqa: E402
 import disk_image  # noqa: E402
 import image_command  # noqa: E402
+from drill import Drill, Limits  # noqa: E402
 from emulated_boards import EmulatedCluster, Options  # noqa: E402
 from tripod_cluster import ROOT, OPERATORS_CLIENTS, ClusterError, peer, wait_for  # noqa: E402
 
@@ -89,7 +91,7 @@ The boards run pods. They reach no registry; give them images for arm64 from an 
   export PATH={kubectl}:$PATH KUBECONFIG={shlex.quote(str(cluster.admin_conf))}
   . {shlex.quote(os.path.relpath(cluster.folder))}/etcdctl.env
   kubectl get nodes; etcdctl endpoint status -w table
-  tools/qemu console 1 | kill 2 | start 2 | status | down
+  tools/qemu drill | console 1 | kill 2 | start 2 | status | down
 {images}
 An update, once there is something to update to (another commit, or SOURCE_DATE_EPOCH=$(date +%s)):
 
@@ -145,6 +147,14 @@ def act(options):
         raise ClusterError(f"{board.name} did not shut down by its power button and was killed; see its console")
     else:
         print(f"{board.name} has shut down")
+
+
+def run_drill(cluster: EmulatedCluster) -> None:
+    def power_on(board: Any) -> None:
+        cluster.start_network()
+        board.start()
+
+    Drill(cluster, lambda board: board.kill(), power_on, Limits(request=10, failover=180, start=BOOT_SECONDS)).run()
 
 
 def console(options):
@@ -207,6 +217,8 @@ def arguments():
     command = add("down", "press all power buttons; the cards stay", down)
     command.add_argument("--wipe", action="store_true", help="remove the cards too")
     add("status", "one line per board: state and times of its start", status)
+    add("drill", "cut each board's power in turn under writes, time the failovers, and check that nothing is lost",
+        lambda options: run_drill(open_cluster(options)))
     for name, text, run in (("kill", "cut the power: what the card has not flushed is lost, kept or torn", act),
                             ("stop", "press the power button, and wait", act), ("start", "power on, and wait", act),
                             ("console", "the serial console", console)):

@@ -10,7 +10,7 @@ import signal
 from pathlib import Path
 from typing import Any
 
-from tripod_cluster import Board, Cluster, ClusterError, render_ini, resident_bytes_of, wait_for
+from tripod_cluster import Board, Cluster, ClusterError, Member, Store, https_get, render_ini, resident_bytes_of, wait_for
 
 MANAGEMENT_PORT = 6445
 
@@ -31,11 +31,13 @@ def command_line(pid: int) -> list[bytes]:
     return []
 
 
-class SupervisedBoard(Board):
+class Supervised(Member):
     """pid() is the supervisor's."""
 
-    def __init__(self, cluster: Cluster, number: int, address: str) -> None:
-        super().__init__(cluster, number, address)
+    config: Path
+    data: Path
+
+    def supervise(self, cluster: Cluster, address: str) -> None:
         self.command = [str(cluster.binary), "supervise", "--config", str(self.config), "--listen", address, "--shared-machine"]
         self.pki: Path = self.data / "pki"
         self.log_offset = 0
@@ -84,25 +86,39 @@ class SupervisedBoard(Board):
         return self.pki.is_dir() and not self.has_keys() and not self.config.read_text()
 
 
+class SupervisedBoard(Supervised, Board):
+    def __init__(self, cluster: Cluster, number: int, address: str) -> None:
+        Board.__init__(self, cluster, number, address)
+        self.supervise(cluster, address)
+
+
+class SupervisedStore(Supervised, Store):
+    def __init__(self, cluster: Cluster, number: int, address: str) -> None:
+        Store.__init__(self, cluster, number, address)
+        self.supervise(cluster, address)
+
+
 class SupervisedCluster(Cluster):
     boards: list[SupervisedBoard]  # type: ignore[assignment]  # nothing adds a plain Board to it
 
     def __init__(self, folder: Path, addresses: list[str], **options: Any) -> None:
         super().__init__(folder, addresses, **options)
         self.boards = [SupervisedBoard(self, number, address) for number, address in enumerate(self.addresses, 1)]
+        if self.topology == "external-tripod":
+            self.stores = [SupervisedStore(self, store.number, store.address) for store in self.stores]
 
     def prepare(self) -> None:
         super().prepare()
         (self.folder / "addresses").write_text("".join(f"{address}\n" for address in self.addresses))
 
-    def provision(self, board: SupervisedBoard) -> None:
+    def provision(self, board: Supervised) -> None:
         """Gives a board that has no keys its settings and its keys."""
         if board.has_keys():
             return
         if board.was_reset():  # the CAs may have been rotated since its certificates were issued
             shutil.rmtree(self.pki / board.name, ignore_errors=True)
             self.make_pki(self.pki)
-        board.config.write_text(self.ini_of(board).replace(f"{self.pki}/", f"{board.pki}/"))
+        board.config.write_text(self.settings_of(board).replace(f"{self.pki}/", f"{board.pki}/"))
         shutil.copy(board.config, board.data / "tripod.ini")  # the commands find the boards' addresses there, as after `tripod adopt`
         others = [each.name for each in [*self.boards, *self.stores] if each is not board]
         shutil.copytree(self.pki, board.pki, ignore=shutil.ignore_patterns("admin.*", "etcd-client.*", "ca.crt", *others),
@@ -115,13 +131,14 @@ class SupervisedCluster(Cluster):
         staged.replace(board.config)
 
     def alive(self, board: Board) -> bool:
-        if isinstance(board, SupervisedBoard) and board.server_failed():
+        if isinstance(board, Supervised) and board.server_failed():
             raise RuntimeError(f"the server of {board.name} ended; its log ends with\n{board.log_tail(10)}")
         return bool(super().alive(board))
 
     def wait_management_api(self, timeout: float = 15) -> None:
-        for board in self.boards:
+        for board in [each for each in [*self.boards, *self.stores] if isinstance(each, Supervised)]:
             try:
-                wait_for(f"the management API of {board.name} answers", lambda b=board: b.get("/v1/status", MANAGEMENT_PORT)[0] == 200, timeout)
+                wait_for(f"the management API of {board.name} answers",
+                         lambda b=board: https_get(b.address, MANAGEMENT_PORT, "/v1/status", self.tls(), 5)[0] == 200, timeout)
             except ClusterError as error:
                 raise ClusterError(f"{error}; its log ends with\n{board.log_tail(10)}") from None

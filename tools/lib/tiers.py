@@ -16,7 +16,7 @@ STRESS = {"outside", "fairness", "etcdctl_load", "attack_api", "api_bench", "bal
           "image_forms_original", "image_outage", "oidc_forms_original", "console_backups", "console_care", "console_changes", "console_name",
           "tls_table_go", "time_lapse", "alerts_faults", "manage_missed_rotation", "name_service", "console_jobs", "console_rescue",
           "apps_commands", "apps_verdicts", "console_apps", "local_authority", "local_names_lan", "ingress_kinds", "kubelet_certificates",
-          "backup_routes", "backup_starts", "manage_mistakes",
+          "tools_drill", "backup_routes", "backup_starts", "manage_mistakes",
           "storage_classes", "migrate_data", "migrate_export", "migrate_import", "migrate_stalls", "tls_ciphers"}
 STRESS_PEERS = ["go", "go-kubernetes", "go-tls", "ntfy", "avahi"]  # no other tier needs them
 

@@ -350,7 +350,7 @@ class Cluster:
         for store in self.stores:
             store.data.mkdir(exist_ok=True, mode=0o700)
             if self.topology == "external-tripod":
-                store.config.write_text(self.store_ini_of(store))
+                self.provision(store)
         for board in self.boards:
             board.data.mkdir(exist_ok=True)
             self.provision(board)
@@ -360,7 +360,10 @@ class Cluster:
             f"export {key}={shlex.quote(value)}\n" for key, value in self.etcdctl_environment().items()))
 
     def provision(self, board):
-        board.config.write_text(self.ini_of(board))
+        board.config.write_text(self.settings_of(board))
+
+    def settings_of(self, board):
+        return self.store_ini_of(board) if board in self.stores else self.ini_of(board)
 
     def leave_out_unknown_keys(self):
         """For a binary of an older release than the shipped files."""
@@ -468,7 +471,7 @@ class Cluster:
         text = (ROOT / f"config/external/{store.name}.ini").read_text()
         text = text.replace(f"192.168.1.2{store.number}", store.address)
         text = text.replace("/var/lib/tripod/pki", str(self.pki)).replace("/var/lib/tripod", str(store.data))
-        own = {("etcd", key): value for key, value in self.overrides_of("etcd").items()}
+        own = {key: value for key, value in self.overrides.items() if key[0] == "etcd" or key[1].endswith("ca-key-file")}
         return render_ini(text, self.membership(store) | own | {("metrics", "listen"): f"{store.address}:{METRICS_PORT}"})
 
     def write_kubeconfig(self, path, server):

@@ -31,8 +31,10 @@ struct RemoteOptions {
                                                           std::string host)>
       tls;
   std::string prefix;  // a key that this client may read; asked for the newest revision
-  /// If set, it is called when read_revision() finds another cluster id than at first.
-  std::function<void()> on_other_cluster;
+  /// If set, it is called when read_revision() finds that etcd has lost writes which this client
+  /// has seen: its revision has gone back, or with `pins_cluster`, it has another cluster id.
+  std::function<void()> on_history_lost;
+  bool pins_cluster = false;
 
   std::chrono::milliseconds connect_timeout{3000};    // TCP and TLS
   std::chrono::milliseconds revision_timeout{500};    // first attempt to learn the newest revision

@@ -131,6 +131,7 @@ Task<Reply<Response>> RemoteClient::call(std::string method, Request request, Pl
   auto bytes = CO_TRY(co_await send("/etcdserverpb." + std::move(method), encode(request), plan));
   auto response = decode<Response>(bytes, response_limits);
   if (!response) co_return grpc::reject(StatusCode::internal, response.error().message);
+  newest_revision_ = std::max(newest_revision_, response->header.revision);
   co_return std::move(*response);
 }
 
@@ -205,11 +206,13 @@ Task<Reply<Revision>> RemoteClient::read_revision() {
   request.count_only = true;
   Plan plan = reading(true);
   plan.attempt_max = options_.revision_timeout;
+  const Revision seen = newest_revision_;
   auto response = CO_TRY(co_await call<RangeResponse>("KV/Range", std::move(request), plan));
   if (cluster_id_ == 0) cluster_id_ = response.header.cluster_id;
-  if (cluster_id_ != response.header.cluster_id && options_.on_other_cluster) {
-    options_.on_other_cluster();
-    co_return grpc::reject(StatusCode::unavailable, "etcd is another cluster now");
+  const bool is_other = options_.pins_cluster && cluster_id_ != response.header.cluster_id;
+  if ((is_other || response.header.revision < seen) && options_.on_history_lost) {
+    options_.on_history_lost();
+    co_return grpc::reject(StatusCode::unavailable, "etcd has gone back to an earlier state");
   }
   co_return response.header.revision;
 }

@@ -65,6 +65,7 @@ class RemoteClient final : public Client, public ClusterClient {
   Endpoints endpoints_;
   WatchMux watches_;
   std::uint64_t cluster_id_ = 0;  // of the first linearizable read
+  Revision newest_revision_ = 0;  // of any answer
   Scope scope_;
 };
 

@@ -93,7 +93,8 @@ void forget_cordon(Context& context, const std::string& board) {
 
 Task<Result<>> drain(Context* context, const Cluster* cluster, Board board, Drain mode) {
   const auto session = cluster->api(*context, board.name);
-  if (mode == Drain::skip || !board.is_ready() || !session) co_return Result<>{};
+  if (mode == Drain::skip || !board.is_ready() || !session || board.role == BoardRole::etcd)
+    co_return Result<>{};
   const std::string& name = board.name;
   const auto undo = [context, session, name] {
     return undo_cordon(context, *session, name, cordon_undo_timeout);
@@ -112,7 +113,7 @@ Task<Result<>> drain(Context* context, const Cluster* cluster, Board board, Drai
 }
 
 Task<Result<>> uncordon(Context* context, Board board, Drain mode) {
-  if (mode == Drain::skip) co_return Result<>{};
+  if (mode == Drain::skip || board.role == BoardRole::etcd) co_return Result<>{};
   Cluster cluster{.boards = {board}};
   if (board.is_worker()) cluster = co_await survey(context, Browse::if_missing);
   const Session session = CO_TRY(cluster.api(*context));

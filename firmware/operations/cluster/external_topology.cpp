@@ -112,11 +112,12 @@ Task<Result<>> update_etcd_servers(Context* context) {
   co_return Result<>{};
 }
 
-Task<Result<>> restart_api_servers(Context* context, std::string host) {
-  const Cluster cluster = co_await survey(context, Browse::if_missing, {std::move(host)});
+Task<Result<>> restart_api_servers(Context* context, const Cluster* cluster) {
   std::vector<Change> changes;
-  for (const Board& board : cluster.boards) {
-    if (!board.status.external_etcd) continue;
+  for (const Board& board : cluster->boards) {
+    if (board.role != BoardRole::apiserver || !board.answers() ||
+        !board.status.settings_problem.empty())
+      continue;
     Change change = CO_TRY(co_await draft_change(context, board));
     changes.push_back(std::move(change));
   }
@@ -127,7 +128,7 @@ Task<Result<>> restart_api_servers(Context* context, std::string host) {
 Task<Result<>> wait_for_api_server(Context* context, Board survivor) {
   if (survivor.role != BoardRole::etcd) co_return Result<>{};
   for (Wait wait(*context, std::min<Duration>(context->timeout, api_server_start_timeout));;) {
-    const Cluster now = co_await survey(context, Browse::if_missing, {survivor.host});
+    const Cluster now = co_await survey(context, Browse::if_missing);
     if (now.ready_board() != nullptr) co_return Result<>{};
     const auto refusal = refuse(
         {.remedies = {remedy::show_status(), remedy::recover().after("when one is ready")}},

@@ -16,8 +16,8 @@ Task<Result<>> add_api_server(Context* context, const Cluster* cluster, Member m
 Task<Result<>> update_etcd_servers(Context* context);
 
 /// While etcd has no quorum, so that they cannot fill their caches again before a recovery takes
-/// the revision back. `host`: of any board.
-Task<Result<>> restart_api_servers(Context* context, std::string host);
+/// the revision back.
+Task<Result<>> restart_api_servers(Context* context, const Cluster* cluster);
 /// Returns at once unless `survivor` is an etcd board, which needs an API server to add members.
 Task<Result<>> wait_for_api_server(Context* context, Board survivor);
 

@@ -191,6 +191,11 @@ Result<Member> board_to_add(const Cluster& cluster, const protocol::AddBoard& re
   if (!kube::is_dns1123_label(added.name))
     return refuse({.field = "name"}, "expected lower-case letters, digits and '-'");
   for (const Board& board : cluster.boards) {
+    const auto awaited = parse_members(board.status.recovering ? board.status.initial_cluster : "");
+    if (const auto owner = std::ranges::find(awaited, added.address, &Member::address);
+        owner != awaited.end() && !protocol::votes(added.role))
+      return refuse({.field = "address", .remedies = {remedy::recover()}},
+                    "an unfinished recovery needs {} for {}", added.address, owner->name);
     if (board.name != added.name && board.address != added.address) continue;
     return refuse({.field = board.name == added.name ? "name" : "address",
                    .remedies = {remedy::replace_board(board.name)

@@ -78,7 +78,7 @@ Task<Result<Board>> go_on_alone(Context* context, const Cluster* cluster, Recove
   Board survivor = std::move(recovery.survivor);
   CO_TRY(co_await check_none_came_back(context, cluster, survivor.host));
   if (cluster->is_external()) {
-    CO_TRY(co_await restart_api_servers(context, survivor.host));
+    CO_TRY(co_await restart_api_servers(context, cluster));
     CO_TRY(co_await check_none_came_back(context, cluster, survivor.host));
   }
   context->begin_step(std::format("Restarting the cluster from {}", survivor.name));

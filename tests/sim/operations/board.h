@@ -47,6 +47,7 @@ class BoardMachine final : public Machine {
   const std::optional<node::Config>& config() const;
   std::string name() const { return config() ? config()->name : ""; }
   bool has_etcd() const { return config() && config()->has(node::Role::etcd); }
+  bool has_api() const { return config() && config()->has(node::Role::apiserver); }
   /// The settings with which the running server has started.
   Bytes settings_in_use() const;
   /// The writes that its synced files hold for sure. A damaged file counts for nothing.

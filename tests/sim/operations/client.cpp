@@ -55,7 +55,7 @@ Task<void> Client::keep_writing() {
 Task<bool> Client::write_once() {
   Lan& lan = process_.machine.lan();
   std::vector<BoardMachine*> ready = boards_;
-  std::erase_if(ready, [](BoardMachine* each) { return !each->is_ready() || !each->has_etcd(); });
+  std::erase_if(ready, [](BoardMachine* each) { return !each->is_ready() || !each->has_api(); });
   if (ready.empty()) co_return false;
   BoardMachine* board = ready[lan.random().below(ready.size())];
   const int number = ++writes_;

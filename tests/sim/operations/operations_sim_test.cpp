@@ -69,6 +69,13 @@ TEST(Operations, lose_no_write_and_leave_a_cluster_that_its_remedies_heal) {
   expect_no_violation(seeds);
 }
 
+TEST(Operations, do_the_same_with_an_external_etcd) {
+  if (test::number_from_environment("TRIPOD_SEED", 0) != 0) GTEST_SKIP();
+  std::vector<std::uint64_t> seeds(test::seeds_to_run(12));
+  std::ranges::iota(seeds, first_external_seed);
+  expect_no_violation(seeds);
+}
+
 TEST(Operations, a_recovery_from_the_only_running_member_is_caught) {
   if (test::number_from_environment("TRIPOD_SEED", 0) != 0) GTEST_SKIP();
   std::uint64_t seed = 0;

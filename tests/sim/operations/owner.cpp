@@ -132,7 +132,7 @@ class Owner {
       wanted = testbed_.backup.voters;
     } else if (line.command == protocol::Recover::command) {
       for (const health::BoardFacts& board : facts_.boards) {
-        if (!board.is_worker()) want(board.address);
+        if (protocol::votes(board.role)) want(board.address);
         if (!board.status.recovering) continue;
         for (const Member& member : parse_members(board.status.initial_cluster))
           want(member.address);

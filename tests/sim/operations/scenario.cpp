@@ -209,8 +209,12 @@ class Scenario {
     const std::string name = (is_for_workers ? "node." : "apiserver.") + key;
     const std::string value = std::format("{}m", 400 + story_.size());
     values_[name] = value;
-    const auto has_it = [=](const BoardMachine& board) {
-      if (!is_for_workers && board.config() && board.config()->is_worker()) return true;
+    const auto has_it = [=, this](const BoardMachine& board) {
+      const bool is_etcd_board =
+          testbed_.is_external &&
+          std::ranges::contains(testbed_.voters, &board, &Roster::value_type::second);
+      if (!is_for_workers && (is_etcd_board || (board.config() && board.config()->is_worker())))
+        return true;
       return board.settings_in_use().contains(std::format("{} = {}", key, value)) &&
              !board.has_open_change();
     };
@@ -264,8 +268,9 @@ class Scenario {
     BoardMachine* spare = find_free_machine(testbed_);
     if (spare == nullptr) return;
     provide_blank_machines(testbed_, {spare});
-    const BoardRole role = pick(
-        std::array{BoardRole::member, BoardRole::member, BoardRole::witness, BoardRole::worker});
+    using enum BoardRole;
+    const BoardRole role = pick(testbed_.is_external ? std::array{etcd, etcd, apiserver, worker}
+                                                     : std::array{member, member, witness, worker});
     const auto find_untruth = [=, this]() -> std::string {
       if (spare->config() && spare->config()->board_role() != role) return "it has another role";
       return find_untruth_of_joining(spare);
@@ -321,7 +326,11 @@ class Scenario {
       }
       return "";
     };
-    lacks_machines_ = !std::ranges::all_of(voters, &BoardMachine::exists);
+    const auto serves = [](const BoardMachine* board) {
+      return board->is_on() && board->has_api();
+    };
+    lacks_machines_ = !std::ranges::all_of(voters, &BoardMachine::exists) ||
+                      (testbed_.is_external && std::ranges::none_of(testbed_.boards, serves));
     perform({to_command_line(request), find_untruth, 40 * voters.size(),
              request.survivor && testbed_.voters.contains(*request.survivor)});
     lacks_machines_ = false;
@@ -344,6 +353,7 @@ class Scenario {
     const auto find_untruth = [&]() -> std::string {
       for (BoardMachine* board : backup.voters) {
         if (std::string untruth = find_untruth_of_joining(board); !untruth.empty()) return untruth;
+        if (!board->has_api()) continue;
         const Result<Writes> served = testbed_.client.read(*board);
         if (!served) return served.error().message;
         if (const auto newer = served->upper_bound(backup.last);

@@ -13,10 +13,16 @@ inline constexpr Topology topologies[] = {
     {.voters = 3, .has_virtual_ip = false},
     {.voters = 5},
     {.voters = 3, .has_witness = true, .workers = 1, .members_run_pods = true},
-    {.voters = 1}};
+    {.voters = 1},
+    {.voters = 3, .api_servers = 2},
+    {.voters = 3, .workers = 1, .members_run_pods = true, .api_servers = 2}};
+
+inline constexpr std::uint64_t first_external_seed = 1'000'000;
 
 constexpr std::size_t topology_of(std::uint64_t seed) {
-  return seed % std::size(topologies);
+  constexpr std::size_t stacked = 8;
+  if (seed < first_external_seed) return seed % stacked;
+  return stacked + seed % (std::size(topologies) - stacked);
 }
 
 /// Returns its steps in words. The testbed has the violation, if there is one.

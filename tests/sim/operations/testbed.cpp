@@ -21,9 +21,9 @@ Writes common_to(const Writes& some, const Writes& others) {
 }  // namespace
 
 std::string Topology::text() const {
-  return std::format("{} voters{}, {} workers{}{}", voters, has_witness ? " with a witness" : "",
+  return std::format("{} voters{}, {} workers{}{}{}", voters, has_witness ? " with a witness" : "",
                      workers, members_run_pods ? ", pods on members" : "",
-                     has_virtual_ip ? "" : ", no virtual IP");
+                     has_virtual_ip ? "" : ", no virtual IP", api_servers > 0 ? ", external" : "");
 }
 
 std::vector<BoardMachine*> Testbed::make_boards() {
@@ -36,15 +36,17 @@ std::vector<BoardMachine*> Testbed::make_boards() {
   return all;
 }
 
-Testbed::Testbed(const Topology& topology) {
+Testbed::Testbed(const Topology& topology) : is_external(topology.api_servers > 0) {
   laptop.power_on();
   CHECK(laptop.files().make_directories("/owner", 0700).has_value());
-  for (std::size_t i = 0; i < topology.voters + topology.workers; ++i) boards[i]->start_blank();
+  for (std::size_t i = 0; i < topology.voters + topology.api_servers + topology.workers; ++i)
+    boards[i]->start_blank();
   // The manual's timing for slow cards, which has a fifth of the heartbeats.
   protocol::Adopt adopt{.settings = {"etcd.heartbeat-interval=500", "etcd.election-timeout=2500"},
                         .no_pods = !topology.members_run_pods,
                         .workers = topology.workers,
                         .common = {.dir = home_folder}};
+  if (is_external) adopt.topology = {.topology = "external", .etcd_boards = topology.voters};
   if (topology.has_witness) adopt.witness = boards[topology.voters - 1]->ip();
   if (topology.has_virtual_ip) adopt.network.virtual_ip = virtual_ip;
   const Invocation& adoption = laptop.run(to_command_line(adopt));
@@ -80,6 +82,9 @@ const Invocation& Testbed::run(const protocol::CommandLine& line, Reader reader,
     backup = {line.arguments.at(0), before, client.last_write(), {}, authority()};
     refresh_roster();
     for (const auto& [name, board] : voters) backup.voters.push_back(board);
+    for (const auto& [name, board] : workers) {
+      if (servers_.contains(name)) backup.voters.push_back(board);
+    }
   } else if (line.command == protocol::Restore::command) {
     client.required = backup.kept;
     client.awaits_restore = false;
@@ -120,7 +125,7 @@ void Testbed::violate(const std::string& text) {
 
 void Testbed::check_writes() {
   for (BoardMachine* board : boards) {
-    if (!board->is_ready() || !board->has_etcd()) continue;
+    if (!board->is_ready() || !board->has_api()) continue;
     const Writes required = client.required;
     const Result<Writes> served = client.read(*board);
     if (!served) continue;
@@ -148,13 +153,14 @@ bool Testbed::ask_leader_for_roster() {
     if (!report || !report->leads || !report->records) continue;
     voters.clear();
     workers.clear();
+    servers_.clear();
     for (const protocol::PeerReport& peer : report->members) {
       if (!peer.learner)
         voters[peer.name] = machine_at(node::parse_endpoint(peer.peer_url).value().host);
     }
     for (const protocol::BoardRecord& record : *report->records) {
-      if (record.role == protocol::BoardRole::worker)
-        workers[record.name] = machine_at(record.address);
+      if (!protocol::votes(record.role)) workers[record.name] = machine_at(record.address);
+      if (record.role == protocol::BoardRole::apiserver) servers_.insert(record.name);
     }
     return true;
   }

@@ -13,15 +13,16 @@ struct Topology {
   std::size_t workers = 0;
   bool members_run_pods = false;
   bool has_virtual_ip = true;
+  std::size_t api_servers = 0;  // of the external topology, whose voters run only etcd
 
   std::string text() const;
 };
 
 struct BackupFile {
   std::string path;
-  Writes kept;   // that it must have
-  int last = 0;  // of the writes that had begun when it ended
-  std::vector<BoardMachine*> voters;
+  Writes kept;                        // that it must have
+  int last = 0;                       // of the writes that had begun when it ended
+  std::vector<BoardMachine*> voters;  // with the boards of external API servers
   Bytes authority;
 };
 
@@ -63,7 +64,8 @@ class Testbed {
   std::vector<BoardMachine*> boards = make_boards();
   Client client{client_machine, laptop, boards};
   Roster voters;
-  Roster workers;
+  Roster workers;  // all that do not vote
+  bool is_external = false;
   BackupFile backup;  // the last one
   /// A planted fault: `recover` keeps the only member that runs, as release 0.4.0 did.
   bool keeps_running_member = false;
@@ -74,6 +76,7 @@ class Testbed {
   bool ask_leader_for_roster();
   void give_up_writes(const protocol::CommandLine& line, const Plan& plan, bool names_survivor);
 
+  std::set<std::string> servers_;  // those of `workers` that serve the API
   int backups_ = 0;
   std::string violation_;
 };

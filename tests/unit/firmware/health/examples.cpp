@@ -24,6 +24,7 @@ struct Example {
   void spoil_keys(CheckId id, const std::string& name);
   void spoil_release(CheckId id);
   void spoil_claim(CheckId id);
+  void add_api_server(CheckId id);
 };
 
 void Example::spoil_release(CheckId id) {
@@ -33,6 +34,21 @@ void Example::spoil_release(CheckId id) {
       .is_newer_offered = id == CheckId::update_available,
       .checked = now,
       .failure = id == CheckId::channel_unusable ? "it expired" : ""};
+}
+
+/// The worker becomes an API server that uses the members as its external etcd.
+void Example::add_api_server(CheckId id) {
+  worker.role = protocol::BoardRole::apiserver;
+  worker.status.shared_settings = status.shared_settings;
+  protocol::MemberReport& view = worker.status.external_etcd.emplace();
+  for (protocol::PeerReport& member : etcd.members) {
+    member.id = member.name;
+    member.client_url = "https://" + member.name + ":2379";
+    view.endpoints.push_back(
+        {.url = member.client_url, .member_id = member.id, .has_leader = true});
+  }
+  if (id == CheckId::etcd_servers_outdated) view.endpoints.pop_back();
+  if (id == CheckId::etcd_endpoint_down) view.endpoints[0].failure = "timed out";
 }
 
 void Example::spoil_claim(CheckId id) {
@@ -67,6 +83,7 @@ void Example::spoil(CheckId id, const std::string& name) {
     case no_quorum: facts.has_quorum = false; break;
     case two_members: facts.voters.pop_back(); break;
     case only_witness_left: facts.voters = {protocol::BoardRole::witness}; break;
+    case etcd_endpoint_down: case etcd_servers_outdated: add_api_server(id); break;
     case builds_differ: status.version = "0.5.0"; break;
     case build_old: case update_available: case channel_unusable: spoil_release(id); break;
     case settings_differ: status.shared_settings->push_back({"backup.target", "1"}); break;

@@ -14,3 +14,7 @@ tripod_test(firmware_node_service_test LABEL unit
 tripod_test(firmware_node_containment_test LABEL unit
   SOURCES containment/containment_test.cpp
   DEPS tripod_node tripod_test_support)
+
+tripod_test(firmware_node_components_test LABEL unit
+  SOURCES components/flags_test.cpp
+  DEPS tripod_node)

@@ -5,12 +5,13 @@
 
 #include "firmware/operations/provisioning/init.h"
 #include "firmware/operations/setup/adoption_plan.h"
+#include "tests/unit/firmware/support/test_world.h"
 
 namespace tripod::operations {
 namespace {
 
 Profile planned_profile(std::size_t index, std::string virtual_ip = "192.168.1.10") {
-  test::MemoryStorage storage;
+  test::NoStorage storage;
   const auto plan = plan_cluster(
       storage, {.addresses = {"192.168.1.11/24"},
                 .boards = 3,
