@@ -90,7 +90,7 @@ constexpr Wording wordings[] = {
      "It needs a worker, and without a virtual IP workers reach the cluster through one board.",
      "Give the cluster a virtual IP.", "tripod address set IP"},
     {Cause::no_quorum, "no-quorum", Verdict::stops,
-     "The cluster stops without that board, so no pod, volume or address can move.",
+     "The cluster stops without that board, so no pod or volume can move.",
      "Keep three voting boards running: start those that are off, or add one.",
      "start the boards that are off, or: tripod board add"},
     {Cause::board_down, "board-down", Verdict::stops, "Its pod is on {}, which is down already.",

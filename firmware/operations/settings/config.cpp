@@ -51,6 +51,23 @@ Task<Result<Cluster>> cluster_to_change(Context* context, protocol::ChangeOption
   return options.dry_run ? find_cluster(context) : lock_cluster(context);
 }
 
+/// Such a server cannot pass its trial, unless the change is what lets it reach etcd.
+Result<> check_trial_can_pass(const Cluster& cluster, const Change& change) {
+  if (cluster.has_quorum() || !change.on_trial || !change.board.status.external_etcd ||
+      change.base.files != change.next.files)
+    return {};
+  const auto may_help = [](const std::string& name) {
+    return name.starts_with("board.") ||
+           (name.starts_with("apiserver.etcd-") && name != "apiserver.etcd-compaction-interval");
+  };
+  if (std::ranges::any_of(
+          management::changed_names(change.base.settings, {.settings = change.next.settings}),
+          may_help))
+    return {};
+  return refuse({.override_flag = "no-rollback", .remedies = {remedy::show_status()}},
+                "etcd has no quorum, so {} cannot try the new settings", change.board.label());
+}
+
 /// Returns the plan for those that change something.
 Task<Result<Plan>> check_changes(Context* context, const Cluster* cluster,
                                  std::vector<Change>* changes, protocol::ChangeOptions options,
@@ -68,6 +85,7 @@ Task<Result<Plan>> check_changes(Context* context, const Cluster* cluster,
     const auto effect = co_await predict_change(context, change);
     if (!effect) co_return explain_refusal(*context, change, effect.error());
     if (!effect->is_needed) continue;
+    if (!options.dry_run) CO_TRY(check_trial_can_pass(*cluster, change));
     needed.push_back(change);
     needed.back().reboots = effect->reboots;
   }

@@ -182,8 +182,10 @@ Result<Plan> plan_restore(const RestoreFacts& facts) {
   for (const auto& [member, board] : std::views::zip(facts.wanted, facts.boards)) {
     if (!board.is_card() && board.prefix_of(member.address).empty())
       return refuse(
-          {.field = "address"}, "{} does not have {}; give the present addresses{}", member.name,
-          member.address,
+          {.field = "address",
+           .remedies = {remedy::shut_down(board.label())
+                            .after("or, to restore onto a blank machine at that address, first")}},
+          "{} does not have {}; give the present addresses{}", member.name, member.address,
           facts.found.spares.empty() ? "" : ", or a new folder for a copy on the blank boards");
     plan.action += "\n  " + describe_place(member, board);
   }

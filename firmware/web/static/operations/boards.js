@@ -17,6 +17,12 @@ export const ROLES = [
   ["worker", "Worker: only runs applications"],
 ];
 
+const EXTERNAL_ROLES = [
+  ["etcd", "etcd: only votes and stores the cluster's objects"],
+  ["apiserver", "API server: serves the API and runs applications"],
+  ROLES[2],
+];
+
 /** @type {(board: BlankBoard) => string} */
 export const describeBlank = ({address, model, memoryBytes}) =>
   `${model || "Machine"} at ${address}, ${size(memoryBytes)}`;
@@ -54,10 +60,14 @@ const commandFor = (command, name) => (flags) =>
 
 /** @param {string} [role] */
 export function addBoard(role) {
-  const voters = boards().filter((board) => board.role !== "worker").length;
+  const count = (/** @type {string[]} */ ...roles) =>
+    boards().filter((board) => roles.includes(board.role)).length;
+  const isExternal = count("etcd", "apiserver") > 0;
+  let usual = count("member", "witness") < 3 ? "member" : "worker";
+  if (isExternal) usual = count("etcd") % 3 > 0 ? "etcd" : "apiserver";
   operationDialog("Add a board", {
     fields: [blankBoardField(),
-      select("role", "Role", ROLES, {value: role ?? (voters < 3 ? "member" : "worker")}),
+      select("role", "Role", isExternal ? EXTERNAL_ROLES : ROLES, {value: role ?? usual}),
       input("address", "Address", {
         hint: "Leave it empty to keep the board's present address. Your router must not give " +
           "that address to another device.",
@@ -128,7 +138,8 @@ export const powerOffAll = () =>
 
 /** @param {string} [survivor] */
 export function recover(survivor) {
-  const survivors = boards().filter((board) => answers(board) && board.role !== "worker");
+  const survivors = boards()
+    .filter((board) => answers(board) && !["worker", "apiserver"].includes(board.role));
   operationDialog("Recover the cluster", {
     fields: [
       survivors.some((board) => board.recovering)
