@@ -5,6 +5,7 @@
 #include "firmware/etcd/remote/remote_client.h"
 #include "firmware/management/identity.h"
 #include "firmware/node/provisioning/requests.h"
+#include "platform/base/text.h"
 #include "platform/http/gzip.h"
 #include "platform/tls/stream.h"
 
@@ -109,8 +110,9 @@ Task<Result<std::vector<Profile>>> gather_profiles(Context* context, const Clust
     const Member& member = members[i];
     const Profile* like = member.role == BoardRole::apiserver ? server_model : model;
     if (!fetched[i])
-      context->warn(std::format("{} is down or has invalid settings; derived from those of {}",
-                                member.name, like ? CO_TRY(like->config()).name : "the folder"));
+      context->warn(std::format(
+          "{} is down or has invalid settings; derived from those of {}", member.name,
+          like ? CO_TRY(like->config()).name : "the folder, which lacks any newer encryption key"));
     profiles.push_back(fetched[i] ? *fetched[i]
                        : like     ? CO_TRY(derive_profile(*context, *like, member, *authorities))
                               : CO_TRY(derive_from_folder(*context, *model, member, *authorities)));
@@ -129,6 +131,10 @@ Task<Result<Backup>> capture_cluster(Context* context, const Cluster* cluster) {
   Site site{.profiles = CO_TRY(co_await gather_profiles(context, cluster, &model, &authorities)),
             .virtual_ip = cluster->virtual_ip,
             .server = context->admin.server};
+  for (const Profile& profile : site.profiles) {
+    if (site.virtual_ip.empty() && !cluster->has_ready_api_server())
+      site.virtual_ip = join(CO_TRY(profile.config()).balancer.virtual_ip, ", ");
+  }
   context->progress(source->name + ": taking a snapshot");
   const WallTime time = context->world.clock.wall_now();
   SnapshotSource server = CO_TRY(snapshot_source(context->world, *source, model, authorities));

@@ -155,6 +155,8 @@ bool has_control_plane_without(const ClusterFacts& facts, std::string_view board
   Redundancy found{.leader = facts.leader_view()};
   if (!facts.has_quorum || found.leader == nullptr) return false;
   count_votes(facts, found, board);
+  // No board is a member of a foreign etcd, and the members that no board asks count as down.
+  if (facts.has_foreign_etcd()) found.working_voters = found.voters;
   return !find_outage(found);
 }
 

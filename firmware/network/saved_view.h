@@ -30,7 +30,7 @@ class SavedView {
   /// `path` is in memory. With an empty one nothing is saved.
   SavedView(std::string path, Stores stores, os::World world, Logger log);
 
-  /// Fills the stores, if there is a file. The informers' first lists replace these objects. Blocks.
+  /// Fills the stores, if there is a file. The informers' first lists replace them. Blocks.
   std::optional<Header> load();
   /// Nothing is saved before the first call, which says that the stores are current.
   void set_header(const Header& header);

@@ -153,8 +153,9 @@ Result<Credentials> load_credentials(const Config& config, os::World world) {
   using enum tls::PeerCertificates;
   const EtcdSection& etcd = config.etcd;
   const bool serves_etcd = config.has(Role::etcd);
+  const bool serves_api = config.has(Role::apiserver);
   const ApiserverSection& api = config.apiserver;
-  const bool proxies = config.has(Role::apiserver) && !api.proxy_files.certificate.empty();
+  const bool proxies = serves_api && !api.proxy_files.certificate.empty();
   const bool peers_use_tls = serves_etcd && any_tls(etcd.options.listen_peer_urls);
   const Wanted wanted[] = {
       {serves_etcd && (any_tls(etcd.listen_client_urls) || any_tls(etcd.listen_metrics_urls)),
@@ -181,12 +182,7 @@ Result<Credentials> load_credentials(const Config& config, os::World world) {
        config.apiserver.etcd_files,
        required,
        {"h2"}},
-      {config.has(Role::apiserver),
-       &Credentials::apiserver,
-       server,
-       config.apiserver.files,
-       optional,
-       {"h2", "http/1.1"}},
+      {serves_api, &Credentials::apiserver, server, api.files, optional, {"h2", "http/1.1"}},
       {config.has(Role::apiserver),
        &Credentials::kubelet,
        client,

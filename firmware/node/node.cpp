@@ -31,6 +31,7 @@
 #include "firmware/node/role_label.h"
 #include "firmware/node/settings.h"
 #include "firmware/node/shares.h"
+#include "firmware/node/tls_functors.h"
 #include "firmware/node/vitals.h"
 #include "firmware/node/worker_link.h"
 #include "firmware/protocol/faults.h"
@@ -60,26 +61,6 @@ constexpr Duration memory_interval = std::chrono::seconds(30);
 /// takes less than a millisecond.
 Task<void> return_memory(os::World world) {
   while (co_await async::sleep_for(world.clock, memory_interval)) world.board.release_memory();
-}
-
-/// A server-side TLS functor, as the HTTP server and the peer transport take it.
-auto accept_with(os::World world, Credentials::Context context, quota::Door* door) {
-  return [world, context, door](std::unique_ptr<os::Stream> lower) {
-    return tls::accept(world, context->now, std::move(lower), door);
-  };
-}
-
-etcd::PeerTls peer_tls(os::World world, const Credentials& credentials, quota::Door* door) {
-  if (!credentials.peer_server) return {};
-  return {accept_with(world, credentials.peer_server, door),
-          [world, context = credentials.peer_client](std::unique_ptr<os::Stream> lower,
-                                                     std::string host) {
-            return tls::connect(world, context->now, std::move(lower), std::move(host));
-          },
-          [](const os::Stream& stream) {
-            // One that cannot be read names nobody.
-            return pki::describe(tls::peer_certificate(stream)).value_or(pki::CertificateFacts{});
-          }};
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 #pragma once
-// The answer to GET /member on the local port: this board's etcd member, or the external etcd of its
-// API server, as its supervisor passes it on to commands. The names on the wire are released.
+// The answer to GET /member on the local port: this board's etcd member, or the external etcd of
+// its API server, as its supervisor passes it on to commands. The names on the wire are released.
 
 #include "firmware/protocol/board_role.h"
 #include "platform/json/fields.h"

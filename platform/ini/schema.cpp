@@ -493,7 +493,7 @@ bool is_host_name(std::string_view text) {
   const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
   const auto is_label = [&](std::string_view label) {
     return !label.empty() && std::ranges::all_of(label, [&](char c) {
-      return is_letter(c) || (c >= '0' && c <= '9') || c == '-' || c == '_';
+      return is_letter(c) || (c >= '0' && c <= '9') || c == '-';
     });
   };
   if (text.ends_with('.')) text.remove_suffix(1);

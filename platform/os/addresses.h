@@ -17,7 +17,8 @@ class AddressProbe {
  public:
   virtual ~AddressProbe() = default;
   /// Sends a question. Returns whether another machine has answered since the last call.
-  virtual bool ask() = 0;
+  /// Fails if the question cannot be sent, for example because the interface is gone.
+  virtual Result<bool> ask() = 0;
 };
 
 class Addresses {

@@ -8,7 +8,7 @@ class SimProbe final : public os::AddressProbe {
   SimProbe(const SimSegment& segment, std::string machine, std::string address)
       : segment_(segment), machine_(std::move(machine)), address_(std::move(address)) {}
 
-  bool ask() override {
+  Result<bool> ask() override {
     const auto answers = [this](const std::string& other) {
       return other != machine_ && segment_.reaches(machine_, other);
     };

@@ -138,7 +138,10 @@ def test_real_etcd_is_watched_and_backed_up(t):
     lab.refused("tripod cannot restore it", "restore", backup, "--dir", lab.home, "--yes")
 
     members[2].stop()
-    snapshot = lab.tripod("restore", backup, "--dir", lab.home, "--keys-only", "-o", "json").json()["snapshot"]
+    unpacked = lab.tripod("restore", backup, "--dir", lab.home, "--keys-only", "-o", "json").json()
+    snapshot = unpacked["snapshot"]
+    saved = lab.folder / unpacked["boardsFolder"] / "board-2"
+    assert "etcd-servers" in (saved / "tripod.ini").read_text() and (saved / "pki/ca.crt").exists()
     for number in (4, 5, 6):
         data = lab.folder / f"restored-{number}"
         run([peer("etcdctl"), "snapshot", "restore", snapshot, f"--name=etcd-{number}", f"--data-dir={data}", *peer_flags(lab, number),

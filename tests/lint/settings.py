@@ -6,7 +6,7 @@ from source import Finding, line_of
 
 TABLE = "firmware/node/config/keys.cpp"
 # Between them these show every key.
-COMPLETE = ("config/board-1.ini", "config/external/board-1.ini")
+COMPLETE = ("config/board-1.ini", "config/external/board-1.ini", "config/external/etcd-1.ini")
 FORMER_NAMES = {("etcd", "experimental-corrupt-check-time")}  # accepted, but not for new files
 
 ROW = re.compile(r'\{\s*"([a-z-]+)",\s*"([a-z0-9-]+)",\s*AT\([\w.]+\),\s*Kind::\w+,\s*"([^"]*)"')

@@ -76,7 +76,7 @@ def comments(file: Path) -> Iterator[tuple[str, str, str]]:
 def descriptions() -> dict[tuple[str, str], str]:
     """(section, key) -> its text, in the order of the example files. The first file that shows a key describes it."""
     found: dict[tuple[str, str], str] = {}
-    for file in ("config/board-1.ini", "config/external/board-1.ini"):
+    for file in ("config/board-1.ini", "config/external/board-1.ini", "config/external/etcd-1.ini"):
         for section, key, comment in comments(ROOT / file):
             found.setdefault((section, key), comment)
     return found

@@ -431,6 +431,12 @@ bool Cluster::has_quorum() const {
   });
 }
 
+bool Cluster::has_ready_api_server() const {
+  return std::ranges::any_of(boards, [](const Board& board) {
+    return board.is_ready() && protocol::serves_api(board.role);
+  });
+}
+
 bool Cluster::is_external() const {
   return std::ranges::any_of(boards, protocol::is_of_external_topology, &Board::role);
 }
@@ -515,6 +521,7 @@ BoardRole role_of(const Context& context, const Cluster& cluster, const std::str
     return member->role;
   const auto config = recorded_config(context, name);
   if (config) return config->board_role();
+  if (cluster.has_foreign_etcd()) return BoardRole::apiserver;
   return cluster.is_external() ? BoardRole::etcd : BoardRole::member;
 }
 

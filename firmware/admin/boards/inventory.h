@@ -42,6 +42,8 @@ struct Cluster {
   bool has_quorum() const;
   /// Whether the API servers are apart from etcd.
   bool is_external() const;
+  /// Only such a board knows the virtual IP that is stored in an external etcd.
+  bool has_ready_api_server() const;
   /// Whether etcd's members are no boards of this cluster.
   bool has_foreign_etcd() const { return members.empty() && is_external(); }
   /// Whether the leader changed while the boards were asked: a board knows of a leader, and each

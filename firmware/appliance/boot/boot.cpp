@@ -106,7 +106,8 @@ bool heal_files(const Booted& booted, os::World world, const Logger& log) {
         now);
   }
   const management::CheckOutcome outcome =
-      management::FileHealer(world, layout_of(booted)).check(management::CheckReason::boot, now);
+      management::FileHealer(world, layout_of(booted))
+          .check(management::CheckReason::boot, now, !booted.repaired_disk.empty());
   outcome.log_to(log);
   return std::ranges::contains(outcome.healed, booted.configuration_file());
 }

@@ -1,7 +1,5 @@
 #include "firmware/cli/commands/components.h"
 
-#include <csignal>
-
 #include "firmware/cli/dispatch.h"
 #include "firmware/cli/help.h"
 #include "firmware/cli/loop_task.h"
@@ -11,6 +9,7 @@
 #include "platform/boards/net/source_address.h"
 #include "platform/linux/crash/signal_stack.h"
 #include "platform/linux/files/uncached_file.h"
+#include "platform/linux/signals.h"
 
 namespace tripod::cli {
 namespace {

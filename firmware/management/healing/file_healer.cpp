@@ -35,7 +35,7 @@ constexpr std::pair<std::string_view, FileKind> own_files[] = {
 
 constexpr int key_folder_depth = 4;
 constexpr std::string_view is_unreadable = "the disk cannot read it";
-constexpr std::string_view is_missing = "it is missing, and the settings name it";
+constexpr std::string_view is_missing = "it is missing";
 constexpr std::string_view replace_remedy =
     "put the file back from a backup, or: tripod board replace BOARD";
 constexpr std::string_view write_remedy =
@@ -46,6 +46,7 @@ constexpr std::string_view write_remedy =
 struct FileHealer::Pass {
   CheckReason reason;
   WallTime now;
+  bool is_after_repair = false;
   DecodedCopies stored = {};
   FileCopies next = {};
   std::set<std::string> unresolved = {};  // damaged, or not known to be whole
@@ -63,11 +64,11 @@ void CheckOutcome::log_to(const Logger& log) const {
   for (const std::string& path : healed) log.warn("healed a damaged file", LogField("file", path));
 }
 
-CheckOutcome FileHealer::check(CheckReason reason, WallTime now) {
+CheckOutcome FileHealer::check(CheckReason reason, WallTime now, bool is_after_repair) {
   if (reason == CheckReason::poll && !checked_.empty() && list_files() == checked_)
     return {.scrub_interval = scrub_interval_};
   checked_ = list_files();
-  Pass pass{reason, now};
+  Pass pass{reason, now, is_after_repair};
   if (const auto loaded = load_copies(pass); !loaded) {
     checked_.clear();
     return {.problems = {loaded.error().message}, .scrub_interval = scrub_interval_};
@@ -76,7 +77,7 @@ CheckOutcome FileHealer::check(CheckReason reason, WallTime now) {
   Stamps files = list_files();
   // A folder that cannot be listed is not an empty one.
   for (const auto& [path, copy] : pass.stored.intact) {
-    if (path.starts_with(layout_.data_dir + "/pki/") || std::ranges::contains(named_files_, path))
+    if (path.starts_with(layout_.data_dir + "/pki/") || is_expected(pass, path))
       files.try_emplace(path);
   }
   files.erase(layout_.settings_file);
@@ -94,7 +95,7 @@ CheckOutcome FileHealer::check(CheckReason reason, WallTime now) {
   close_incidents(pass);
   if (reason != CheckReason::boot) {
     prune_damaged_files(pass);
-    has_copied_ = true;
+    has_copied_ = has_copied_ || !pass.must_repeat;
   }
   suspects_ = std::move(pass.suspects);
   pass.outcome.scrub_interval = scrub_interval_;
@@ -233,15 +234,26 @@ void FileHealer::check_file(Pass& pass, const std::string& path) {
   }
 }
 
+bool FileHealer::is_expected(const Pass& pass, const std::string& path) const {
+  if (path == layout_.settings_file) return world_.storage.exists(layout_.state("last-good.ini"));
+  // A change that has ended must not be taken up again, and a reset leaves no named files.
+  if (pass.is_after_repair && !named_files_.empty() && path.starts_with(layout_.data_dir + "/"))
+    return path != layout_.state("change.json");
+  return std::ranges::contains(named_files_, path);
+}
+
 /// A check of the file system removes the name of a file whose inode is lost. So a file may be
 /// missing without anybody's intent.
 void FileHealer::check_missing(Pass& pass, const std::string& path) {
   const auto stored = pass.stored.intact.find(path);
   if (stored == pass.stored.intact.end()) return;
-  if (!std::ranges::contains(named_files_, path)) {
-    if (!has_copied_ && pass.reason != CheckReason::boot &&
-        path.starts_with(layout_.data_dir + "/pki/"))
-      keep_file(pass, path, stored->second.content);
+  if (!is_expected(pass, path)) {
+    if (has_copied_ || pass.reason == CheckReason::boot ||
+        !path.starts_with(layout_.data_dir + "/pki/") ||
+        keep_file(pass, path, stored->second.content))
+      return;
+    pass.next[path] = stored->second;
+    pass.must_repeat = true;
     return;
   }
   pass.next[path] = stored->second;
@@ -312,15 +324,18 @@ void FileHealer::heal(Pass& pass, const std::string& path, const FileCopy& found
   copy.stamp = after->stamp;
   pass.unresolved.erase(path);
   pass.outcome.healed.push_back(path);
-  if (!found.content.empty()) keep_file(pass, path, found.content);
+  if (!found.content.empty()) std::ignore = keep_file(pass, path, found.content);
 }
 
-void FileHealer::keep_file(const Pass& pass, const std::string& path, BytesView content) const {
+Result<> FileHealer::keep_file(const Pass& pass, const std::string& path, BytesView content) const {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(pass.now.time_since_epoch());
-  std::ignore = write_private(world_.storage,
-                              std::format("{}/{:011}-{}", layout_.state(damaged_files_name),
-                                          seconds.count(), path.substr(path.rfind('/') + 1)),
-                              content);
+  const std::string keys = layout_.data_dir + "/pki/";
+  std::string name = path.substr(path.starts_with(keys) ? keys.size() : path.rfind('/') + 1);
+  std::ranges::replace(name, '/', '-');
+  return write_private(
+      world_.storage,
+      std::format("{}/{:011}-{}", layout_.state(damaged_files_name), seconds.count(), name),
+      content);
 }
 
 void FileHealer::report(Pass& pass, const std::string& path, std::string_view symptom,

@@ -45,8 +45,9 @@ class FileHealer {
   FileHealer(os::World world, Layout layout, FileAccess access = FileAccess::of_linux())
       : world_(world), layout_(std::move(layout)), access_(std::move(access)) {}
 
-  /// Writes nothing if no file has changed.
-  CheckOutcome check(CheckReason reason, WallTime now);
+  /// Writes nothing if no file has changed. After a repair of the file system, a missing file is
+  /// taken for a lost one, whether or not the settings name it.
+  CheckOutcome check(CheckReason reason, WallTime now, bool is_after_repair = false);
 
  private:
   struct Pass;
@@ -66,9 +67,10 @@ class FileHealer {
   Result<> load_copies(Pass& pass) const;
   void check_settings(Pass& pass);
   void check_file(Pass& pass, const std::string& path);
+  bool is_expected(const Pass& pass, const std::string& path) const;
   void check_missing(Pass& pass, const std::string& path);
   bool is_key_on_other_medium(const std::string& path, BytesView content) const;
-  void keep_file(const Pass& pass, const std::string& path, BytesView content) const;
+  Result<> keep_file(const Pass& pass, const std::string& path, BytesView content) const;
   bool has_settled(Pass& pass, const std::string& path, const std::string& stamp) const;
   void heal(Pass& pass, const std::string& path, const FileCopy& found, std::string_view symptom);
   void report(Pass& pass, const std::string& path, std::string_view symptom,

@@ -115,7 +115,10 @@ Task<void> AddressHolder::take_turns() {
     }
     bool succeeded = cluster_.has_synced() && co_await look();
     is_blind_ = !succeeded;
-    for (auto& [name, place] : places_) hold_or_release(place);
+    for (auto& [name, place] : places_) {
+      if (is_blind_ && cluster_changed_ && !place.lease.is_null()) check_eligibility(name, place);
+      hold_or_release(place);
+    }
     if (succeeded) {
       async::ChildScope moves(scope);
       for (auto& [name, place] : places_) moves.spawn(move(&place, &succeeded));
@@ -293,8 +296,14 @@ void AddressHolder::hold_provisionally(Place& place) {
     if (!probe) return;
     place.provisional.emplace(std::move(*probe));
   }
+  const Result<bool> is_answered = place.provisional->probe->ask();
+  if (!is_answered) {
+    say_trouble(place, is_answered.error().message);
+    release(place);
+    return place.provisional.reset();
+  }
   const ProvisionalHold::Action action =
-      place.provisional->hold.on_probe({.is_answered = place.provisional->probe->ask(),
+      place.provisional->hold.on_probe({.is_answered = *is_answered,
                                         .is_elected = place.contest.is_holder(),
                                         .runs_pods = place.runs_pods,
                                         .random = world_.entropy.next()},

@@ -59,6 +59,15 @@ constexpr FlagRow flag_table[] = {
     {of_etcd, "wal-dir", refused, "tripod keeps its log in the data directory"},
     {of_etcd, "discovery", refused, "expected --initial-cluster"},
     {of_etcd, "discovery-srv", refused, "expected --initial-cluster"},
+    // Listed so that their variables in the environment are refused, too.
+    {of_etcd, "cipher-suites", refused, "it would check less than you ask for"},
+    {of_etcd, "client-cert-allowed-hostname", refused, "it would check less than you ask for"},
+    {of_etcd, "client-crl-file", refused, "it would check less than you ask for"},
+    {of_etcd, "host-whitelist", refused, "it would check less than you ask for"},
+    {of_etcd, "peer-cert-allowed-cn", refused, "it would check less than you ask for"},
+    {of_etcd, "peer-cert-allowed-hostname", refused, "it would check less than you ask for"},
+    {of_etcd, "peer-crl-file", refused, "it would check less than you ask for"},
+    {of_etcd, "tls-max-version", refused, "it would check less than you ask for"},
 
     {of_apiserver, "advertise-address", process},
     {of_apiserver, "allow-privileged", inherent, "true", is_switch},

@@ -268,7 +268,12 @@ Command board_remove(Context* context, protocol::RemoveBoard request) {
   if (was_voter) output.text += "Its server stops and does not start again with its data.\n";
   if (member) {
     output.text += "Its certificates stay valid until they expire.\n";
-    output.remedies = {remedy::replace_board(name).after("to add it again"),
+    protocol::ReplaceBoard again{.board = name};
+    if (cluster.is_external()) {
+      again.role = role_of(*context, cluster, name);
+      if (!running.host.empty()) again.address = running.host;
+    }
+    output.remedies = {remedy::ready_to_run(again, "replace " + name).after("to add it again"),
                        remedy::rotate_authorities().after("if it was stolen")};
   }
   output.json = json::Object{{"name", name},

@@ -96,7 +96,7 @@ Task<Result<MoveDraft>> draft_move(Context* context, const protocol::MoveCluster
   for (const Board& board : cluster.boards) {
     Change change = CO_TRY(co_await draft_change(context, board));
     const node::Config config = CO_TRY(change.next.config());
-    if (!cluster.has_quorum() && site.virtual_ip.empty())
+    if ((!cluster.has_quorum() || !cluster.has_ready_api_server()) && site.virtual_ip.empty())
       site.virtual_ip = join(config.balancer.virtual_ip, ", ");
     site.profiles.push_back(change.next);
     draft.changes.push_back(std::move(change));

@@ -287,6 +287,11 @@ Command token_create(Context* context, protocol::CreateToken request) {
   const CreateOptions options = CO_TRY(create_options(context->world, request));
   const Session session = CO_TRY(co_await open_server(context));
   CO_TRY(need_authority(session));
+  if (options.board &&
+      (co_await inspect(context, context->admin.host)).role == BoardRole::apiserver)
+    co_return refuse(
+        {.field = "board", .remedies = {remedy::advice("add it with tripod board add")}},
+        "a token brings in a stacked member, and this cluster's topology is external");
   const std::string pin = CO_TRY(pki::public_key_pin(session.authority_pem));
   co_return as_output(co_await create_token(context, session, options, pin));
 }

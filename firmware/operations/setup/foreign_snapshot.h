@@ -12,5 +12,7 @@ bool has_voter(const Site& site);
 Result<> check_has_voter(const protocol::Restore& request, const Site& site);
 /// Writes it into the context's home, under a name with the backup's time. Returns its path.
 Result<std::string> write_foreign_snapshot(const Context& context, const Backup& backup);
+/// The same for a folder that has one for each board, with its settings and keys.
+Result<std::string> write_saved_boards(const Context& context, const Backup& backup);
 
 }  // namespace tripod::operations

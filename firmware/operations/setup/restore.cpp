@@ -431,9 +431,10 @@ Result<Output> restore_keys(Context& context, const protocol::Restore& request, 
   const bool writes_snapshot = !has_voter(backup.site);
   if (request.dry_run)
     return dry_run_output(
-        {.action = std::format("This writes the backup's CAs{} and a new kubeconfig into the "
-                               "folder, and changes no board.",
-                               writes_snapshot ? ", its snapshot of etcd" : "")});
+        {.action =
+             std::format("This writes the backup's CAs{} and a new kubeconfig into the "
+                         "folder, and changes no board.",
+                         writes_snapshot ? ", its snapshot of etcd, its boards' files" : "")});
   TRY(backup.authorities.write(context.world, home + "/pki/"));
   TRY(restore_local_ca(context, backup.site.profiles, /*must_exist=*/false));
   TRY(write_kubeconfig(context, kubeconfig));
@@ -448,7 +449,10 @@ Result<Output> restore_keys(Context& context, const protocol::Restore& request, 
                       file),
           "restore it on each member")
           .after("on each member, with its own name and URLs")};
+  const std::string boards = TRY(write_saved_boards(context, backup));
+  output.text += std::format("{} has the settings and keys of its boards.\n", boards);
   json::set(output.json, {"snapshot"}, json::Value(file));
+  json::set(output.json, {"boardsFolder"}, json::Value(boards));
   return output;
 }
 

@@ -31,7 +31,13 @@ Plan plan_update(const Cluster& cluster, const TextList& boards) {
     return !member.learner && std::ranges::contains(boards, member.name) &&
            (voters < 3 || !cluster.check_spare_vote(member.name, {}));
   };
-  if (std::ranges::any_of(cluster.members, is_needed))
+  const auto serves = [](const Board& board) {
+    return board.is_ready() && protocol::serves_api(board.role);
+  };
+  const bool stops_last_server =
+      std::ranges::count_if(cluster.boards, serves) == 1 &&
+      std::ranges::contains(boards, std::ranges::find_if(cluster.boards, serves)->name);
+  if (stops_last_server || std::ranges::any_of(cluster.members, is_needed))
     plan.pauses.push_back(
         {.kind = PauseKind::api,
          .text = "the Kubernetes API, because the cluster has no board to spare"});

@@ -46,12 +46,12 @@ std::optional<BytesView> PacketSocket::receive(std::span<char> buffer) {
   }
 }
 
-void PacketSocket::send_to_everyone(BytesView packet) {
+bool PacketSocket::send_to_everyone(BytesView packet) {
   sockaddr_ll everyone = address_on(link_, protocol_);
   everyone.sll_halen = 6;
   std::memset(everyone.sll_addr, 0xff, 6);
-  std::ignore = ::sendto(socket_.get(), packet.data(), packet.size(), 0,
-                         reinterpret_cast<const sockaddr*>(&everyone), sizeof(everyone));
+  return ::sendto(socket_.get(), packet.data(), packet.size(), 0,
+                  reinterpret_cast<const sockaddr*>(&everyone), sizeof(everyone)) >= 0;
 }
 
 }  // namespace tripod::boards

@@ -22,8 +22,8 @@ class PacketSocket {
   int get() const { return socket_.get(); }
   /// A packet, cut to `buffer`; nullopt when none is there, or the interface is down.
   std::optional<BytesView> receive(std::span<char> buffer);
-  /// To every machine on the link. Whether it left is not known: all that use this ask again.
-  void send_to_everyone(BytesView packet);
+  /// To every machine on the link. Returns whether the kernel has taken it.
+  bool send_to_everyone(BytesView packet);
 
  private:
   PacketSocket(Descriptor socket, int link, std::uint16_t protocol)

@@ -279,9 +279,10 @@ TEST_F(RepairTest, without_healing_the_files_stay) {
 
 TEST_F(RepairTest, a_scrub_of_whole_files_writes_nothing) {
   found(3);
+  cluster->run_for(std::chrono::minutes(2));  // the first hash commits the writes that are pending
   const std::uint64_t before = cluster->board(0).disk().operations();
   cluster->run_for(std::chrono::minutes(3));
-  EXPECT_GE(cluster->member(0).metrics().counter("tripod_etcd_scrubs_total", "").value(), 2);
+  EXPECT_GE(cluster->member(0).metrics().counter("tripod_etcd_scrubs_total", "").value(), 3);
   EXPECT_EQ(cluster->board(0).disk().operations(), before);
   EXPECT_TRUE(cluster->damage_reports().empty());
 }

@@ -47,12 +47,12 @@ class DataFiles {
 
   /// Makes that much room, as far as kept files allow.
   Result<SnapshotWriter> receive_spare(std::uint64_t bytes);
-  /// Whether each row that both states can read is the same in both. The others prove nothing, since
-  /// members compact at different times. `open_state` is null unless the member runs.
+  /// Whether each row that both states can read is the same in both. The others prove nothing,
+  /// since members compact at different times. `open_state` is null unless the member runs.
   Result<bool> agrees_with_received(std::shared_ptr<sqlite::ScratchWal> open_state);
   Result<> keep_spare(const SnapshotFacts& facts, MemberId self);
   Result<> remove_spare();
-  /// Fails with `not_found` without a spare, and with `conflict` unless it is whole and fits the log.
+  /// Fails with `not_found` without a spare, and with `conflict` if it is damaged or unfit.
   Result<> install_spare(const raft::Recovered& log, std::string_view reason);
 
   /// Replaces both databases by the empty state of a new learner.

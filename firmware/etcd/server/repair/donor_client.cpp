@@ -121,6 +121,15 @@ Task<Result<DonorClient::Survey>> DonorClient::survey(Damage::Part part) {
       request.hash_revision = newest;
   }
   if (answers.size() > 1) CO_TRY(co_await ask_all(request, &answers, &survey));
+  // Release 0.4.0 does not say whether it has a quorum.
+  const auto voters =
+      std::ranges::count(recipient_.record.cluster.members, false, &MemberInfo::is_learner);
+  if (is_log && 2 * std::ssize(answers) <= voters &&
+      std::ranges::none_of(answers,
+                           [](const Answer& each) { return each.response->knows_checks; })) {
+    for (const Answer& answer : std::exchange(answers, {}))
+      survey.refusals.push_back(answer.peer.name + ": no majority answers");
+  }
   std::vector<PeerHash> hashes;
   for (std::size_t place = 0; place < answers.size(); ++place) {
     PeerHash hash = answers[place].response->hash;
@@ -146,7 +155,8 @@ Task<Result<>> DonorClient::fetch_state(Peer donor) {
   is_disk_at_fault_ = false;
   const auto differs =
       fail(ErrorCode::conflict, "its data differ from what is left of this member's");
-  if (!donor.is_confirmed && differing_.contains(donor.name)) co_return differs;
+  const bool is_trusted = donor.is_confirmed || recipient_.is_outvoted;
+  if (!is_trusted && differing_.contains(donor.name)) co_return differs;
   peer::GuestConnection connection;
   CO_TRY(co_await connect(&connection, donor.address));
   const Response offer = CO_TRY(co_await call(&connection, request_for(Request::Kind::open_state)));
@@ -162,7 +172,7 @@ Task<Result<>> DonorClient::fetch_state(Peer donor) {
         [&] { return left > 0 ? writer.append(piece.data) : writer.finish(piece.data); }));
   }
   writer = {};
-  const bool agrees = donor.is_confirmed || CO_TRY(co_await on_disk([&] {
+  const bool agrees = is_trusted || CO_TRY(co_await on_disk([&] {
                         return files_.agrees_with_received(recipient_.open_state.lock());
                       }));
   if (!agrees) {

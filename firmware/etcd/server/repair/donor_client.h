@@ -22,6 +22,7 @@ class DonorClient {
     /// A state that would leave less room on the disk is not fetched.
     std::uint64_t disk_reserve_bytes = 0;
     std::weak_ptr<sqlite::ScratchWal> open_state = {};  // of a member that runs
+    bool is_outvoted = false;                           // so its own rows prove nothing
   };
   struct Peer {
     std::string name;
@@ -45,8 +46,8 @@ class DonorClient {
   /// Who would repair that part. If their states differ, only those with the most votes give a
   /// state, and nobody replaces a member. Fails with `not_found` if the owner has removed this one.
   Task<Result<Survey>> survey(Damage::Part part);
-  /// Makes that member's state the spare one (DataFiles). Unless it is confirmed, it must agree with
-  /// every row that this member can still read.
+  /// Makes that member's state the spare one (DataFiles). Unless it is confirmed, it must agree
+  /// with every row that this member can still read.
   Task<Result<>> fetch_state(Peer donor);
   /// Has this member replaced by a learner, and gives the data directory to that one.
   Task<Result<>> rejoin(os::Address donor);

@@ -182,7 +182,7 @@ Task<void> Scrubber::act_on(Findings findings) {
   }
   if (damage.empty()) co_return;
   const std::optional<Obstacle> obstacle = co_await prepare_repair(
-      damage.contains(log), damage.contains(state) || damage.contains(hash));
+      damage.contains(log), damage.contains(state) || damage.contains(hash), damage.contains(hash));
   if (ground_.stopping) co_return;
   for (const auto& [part, detail] : damage) {
     if (obstacle) {
@@ -200,7 +200,8 @@ Task<void> Scrubber::act_on(Findings findings) {
 }
 
 /// A member that serves with damaged files would not start with them.
-Task<std::optional<Scrubber::Obstacle>> Scrubber::prepare_repair(bool of_log, bool of_state) {
+Task<std::optional<Scrubber::Obstacle>> Scrubber::prepare_repair(bool of_log, bool of_state,
+                                                                 bool is_outvoted) {
   const std::string& name = ground_.options.name;
   if (!ground_.options.healing.enabled)
     co_return Obstacle{"",
@@ -219,10 +220,10 @@ Task<std::optional<Scrubber::Obstacle>> Scrubber::prepare_repair(bool of_log, bo
                        "switch the other boards on, and do not reboot this one"};
   }
   if (!of_state) co_return std::nullopt;
-  co_return co_await fetch_spare();
+  co_return co_await fetch_spare(is_outvoted);
 }
 
-Task<std::optional<Scrubber::Obstacle>> Scrubber::fetch_spare() {
+Task<std::optional<Scrubber::Obstacle>> Scrubber::fetch_spare(bool is_outvoted) {
   const Store& store = *ground_.store;
   const raft::LogPosition applied{{store.applied_index()}, {store.applied_term()}};
   DonorClient client(ground_.world, ground_.options, tls_,
@@ -230,7 +231,8 @@ Task<std::optional<Scrubber::Obstacle>> Scrubber::fetch_spare() {
                       .committed = report_of_committed(applied, member_.history.report().epochs),
                       .log_base = applied.index.value,
                       .disk_reserve_bytes = ground_.options.disk_reserve_bytes,
-                      .open_state = ground_.store->db().scratch()},
+                      .open_state = ground_.store->db().scratch(),
+                      .is_outvoted = is_outvoted},
                      differing_);
   // The others get the time to apply as much.
   std::ignore = co_await async::sleep_for(ground_.world.clock, ground_.options.election_timeout);

@@ -55,8 +55,8 @@ class Scrubber {
   Task<Result<Agreement>> scrub_state();
   Task<void> write_record();
   Task<void> act_on(Findings findings);
-  Task<std::optional<Obstacle>> prepare_repair(bool of_log, bool of_state);
-  Task<std::optional<Obstacle>> fetch_spare();
+  Task<std::optional<Obstacle>> prepare_repair(bool of_log, bool of_state, bool is_outvoted);
+  Task<std::optional<Obstacle>> fetch_spare(bool is_outvoted);
   std::optional<raft::PersistBatch> log_in_memory() const;
   Result<> rewrite_log();
   void report(const Damage& damage);

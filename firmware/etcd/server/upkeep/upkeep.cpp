@@ -56,9 +56,12 @@ Task<grpc::Reply<KeySpaceHash>> Upkeep::hash(Revision revision) {
 
 Task<grpc::Reply<KeySpaceHash>> Upkeep::hash_rows(Revision revision) {
   auto hasher = CO_TRY(KeySpaceHasher::begin(ground_.store->space(), revision));
+  const auto is_writing = [this] { return ground_.store->db().in_transaction(); };
   for (;;) {
+    // A read error inside a transaction would undo that, and so end the process.
+    if (!ground_.stopping && is_writing()) std::ignore = co_await housekeeper_.committed();
     if (ground_.stopping) co_return reject(outcome::stopped);
-    if (CO_TRY(hasher.step(hash_rows_per_slice))) co_return hasher.value();
+    if (!is_writing() && CO_TRY(hasher.step(hash_rows_per_slice))) co_return hasher.value();
     if (auto slept = co_await async::sleep_for(ground_.world.clock, hash_pause); !slept) {
       co_return std::unexpected(grpc::Status::from_error(slept.error()));
     }

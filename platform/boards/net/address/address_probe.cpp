@@ -20,7 +20,7 @@ class ArpProbe final : public os::AddressProbe {
   ArpProbe(PacketSocket socket, const Ip& ip, const Link& link, std::vector<OwnAddress> own)
       : socket_(std::move(socket)), ip_(ip), sender_(link.hardware_address), own_(std::move(own)) {}
 
-  bool ask() override {
+  Result<bool> ask() override {
     bool is_answered = false;
     std::array<char, 128> buffer{};
     for (int count = 0; count < packets_at_once_max; ++count) {
@@ -30,8 +30,9 @@ class ArpProbe final : public os::AddressProbe {
       if (message && message->reply && message->sender_ip == ip_ && !is_own(message->sender))
         is_answered = true;
     }
-    socket_.send_to_everyone(
-        encode_arp({.reply = false, .sender = sender_, .sender_ip = {}, .target_ip = ip_}));
+    if (!socket_.send_to_everyone(
+            encode_arp({.reply = false, .sender = sender_, .sender_ip = {}, .target_ip = ip_})))
+      return os_failure("sending an ARP probe");
     return is_answered;
   }
 
@@ -63,7 +64,7 @@ class NeighbourProbe final : public os::AddressProbe {
     std::memcpy(&group_.sin6_addr, group.data(), group.size());
   }
 
-  bool ask() override {
+  Result<bool> ask() override {
     bool is_answered = false;
     for (int count = 0; count < packets_at_once_max; ++count) {
       nd_neighbor_advert answer{};
@@ -73,8 +74,9 @@ class NeighbourProbe final : public os::AddressProbe {
           IN6_ARE_ADDR_EQUAL(&answer.nd_na_target, &question_.solicitation.nd_ns_target))
         is_answered = true;
     }
-    std::ignore = ::sendto(socket_.get(), &question_, sizeof(question_), 0,
-                           reinterpret_cast<const sockaddr*>(&group_), sizeof(group_));
+    if (::sendto(socket_.get(), &question_, sizeof(question_), 0,
+                 reinterpret_cast<const sockaddr*>(&group_), sizeof(group_)) < 0)
+      return os_failure("sending a neighbour solicitation");
     return is_answered;
   }
 

@@ -41,7 +41,10 @@ void Example::add_api_server(CheckId id) {
   worker.role = protocol::BoardRole::apiserver;
   worker.status.shared_settings = status.shared_settings;
   protocol::MemberReport& view = worker.status.external_etcd.emplace();
-  for (protocol::PeerReport& member : etcd.members) {
+  for (const char* name : {"board-1", "board-2", "board-3"}) {
+    protocol::PeerReport& member = etcd.members.emplace_back();
+    member.name = name;
+    member.connected = true;
     member.id = member.name;
     member.client_url = "https://" + member.name + ":2379";
     view.endpoints.push_back(

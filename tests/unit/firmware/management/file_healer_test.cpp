@@ -241,6 +241,28 @@ TEST_F(Healing, a_key_that_is_gone_after_a_boot_is_kept_for_a_while_and_a_remove
   EXPECT_EQ(read("/data/pki/lost.key"), "none");
 }
 
+TEST_F(Healing, a_repair_of_the_file_system_brings_back_files_that_no_setting_names) {
+  const std::vector<std::string> lost = {"/data/board/cluster-id", "/data/pki/replaced/old.yaml"};
+  for (const std::string& path : lost) write(path, "content");
+  write("/data/board/change.json", "{}");
+  check();
+  for (const std::string& path : lost) disk_.remove(path);
+  disk_.remove("/data/board/change.json");
+  EXPECT_TRUE(healer_.check(CheckReason::boot, now_).healed.empty());
+  EXPECT_EQ(healer_.check(CheckReason::boot, now_, /*is_after_repair=*/true).healed, lost);
+  for (const std::string& path : lost) EXPECT_EQ(read(path), "content");
+}
+
+TEST_F(Healing, lost_settings_come_back_at_a_start) {
+  const Bytes settings = read(layout_.settings_file);
+  write(layout_.state("last-good.ini"), settings);
+  check();
+  disk_.remove(layout_.settings_file);
+  check(CheckReason::poll);
+  EXPECT_EQ(check().healed, std::vector{layout_.settings_file});
+  EXPECT_EQ(read(layout_.settings_file), settings);
+}
+
 TEST_F(Healing, a_key_on_another_medium_is_not_copied_beside_the_data) {
   const Bytes key = issue().key_pem;
   for (const std::string folder : {"/etc", "/media"}) {

@@ -116,6 +116,8 @@ TEST(Catalog, has_examples_that_parse_and_are_written_back) {
     const Words example = words_of(row.type.example);
     const auto words = std::span(example).subspan(1);
     ASSERT_EQ(find_command(words).value().name(), row.name());
+    // The flags of a component are upstream's, and have their own reader and tests.
+    if (row.name() == "etcd" || row.name().starts_with("kube-")) continue;
     const auto request = parse_request(row.type, words.subspan(words_of(row.name()).size()));
     ASSERT_TRUE(request) << request.error().message;
     for (const RequestField& field : request->fields())

@@ -162,7 +162,7 @@ TEST_F(Files, check_config_reads_every_file_that_a_setting_names) {
   // Every path is wrong at once, on a board with all roles and on three that use other boards.
   std::string problems;
   for (const std::string_view roles :
-       {"etcd, apiserver, scheduler, balancer, kubelet", "apiserver", "kubelet"}) {
+       {"etcd, apiserver, scheduler, balancer, kubelet", "apiserver", "kubelet", "etcd"}) {
     const bool member = roles.contains("etcd");
     std::string text = std::format("[node]\nname = a\nroles = {}\n", roles);
     if (member) {
@@ -174,7 +174,7 @@ TEST_F(Files, check_config_reads_every_file_that_a_setting_names) {
     }
     if (roles.contains("apiserver")) {
       text += "[apiserver]\nauthorization-mode = Webhook\netcd-servers = https://127.0.0.1:1\n";
-    } else {
+    } else if (roles == "kubelet") {
       text += "[kubelet]\nnode-ip = 127.0.0.1\n";
     }
     for (const ini::Setting& setting : node::config_keys()) {
@@ -184,6 +184,9 @@ TEST_F(Files, check_config_reads_every_file_that_a_setting_names) {
               .contains(setting.section);
       if (setting.kind != ini::Kind::path || !has_section ||
           std::ranges::contains(written_or_optional, setting.key) ||
+          (setting.section == "node" && roles != "etcd" &&
+           (setting.key.starts_with("tls-") || setting.key == "ca-file")) ||
+          (setting.key == "etcd-ca-file" && roles != "apiserver") ||
           (setting.key == "kubeconfig" && member) || setting.key.starts_with("worker-")) {
         continue;
       }

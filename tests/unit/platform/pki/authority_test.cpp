@@ -172,7 +172,8 @@ TEST_F(OpensslTest, refuses_an_authority_whose_name_it_could_not_repeat) {
   };
   auto plain = made("/CN=home", "-utf8");
   EXPECT_TRUE(plain.has_value()) << plain.error().message;
-  auto longer = made("/O=home/CN=lab", "-utf8");
+  EXPECT_TRUE(made("/O=home/CN=lab", "-utf8").has_value());
+  auto longer = made("/OU=a/OU=b/CN=lab", "-utf8");
   ASSERT_FALSE(longer.has_value());
   EXPECT_TRUE(longer.error() == ErrorCode::unsupported) << longer.error().message;
 }

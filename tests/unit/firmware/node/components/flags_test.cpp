@@ -50,6 +50,8 @@ TEST(ComponentFlags, etcd_reads_its_environment_unless_a_flag_says_the_same) {
             "x");
   EXPECT_THAT(configure(Component::etcd, "--name=y", {{"ETCD_NAME", "x"}}).error().message,
               HasSubstr("ETCD_NAME: --name is given, too"));
+  EXPECT_THAT(configure(Component::etcd, "", {{"ETCD_PEER_CERT_ALLOWED_CN", "x"}}).error().message,
+              HasSubstr("ETCD_PEER_CERT_ALLOWED_CN: tripod does not support"));
 }
 
 TEST(ComponentFlags, a_switch_takes_its_value_in_both_forms) {
