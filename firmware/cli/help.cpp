@@ -54,7 +54,7 @@ std::string synopsis_of(const CommandRow& row) {
 }
 
 std::string list_entry(const CommandRow& row) {
-  return std::format("  {:<18}{}\n", row.name(), row.type.summary);
+  return std::format("  {:<17} {}\n", row.name(), row.type.summary);
 }
 
 /// The commands that have a second word after this one.

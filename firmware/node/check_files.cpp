@@ -41,6 +41,7 @@ class FileCheck {
     if (config_.has(Role::kubelet)) check_kubelet();
     check_backup();
     check_authorities(config_.outgoing_ca_file);
+    check_authorities(config_.etcd_ca_file);
     if (config_.alerts.webhook.starts_with("https://") ||
         config_.alerts.heartbeat_url.starts_with("https://"))
       check_authorities(config_.alerts.webhook_ca_file);

@@ -67,11 +67,18 @@ def test_the_elected_components_fail_over(t):
         pods = json.loads(kubectl("get", "pods", "-o=json"))["items"]
         return len(pods) == count and all(pod["status"].get("conditions") for pod in pods)
 
+    def readiness(port):
+        return tripod_cluster.https_get("127.0.0.1", port, "/readyz", ssl._create_unverified_context(), 5)
+
+    astray = start(t, link(t, "kube-scheduler"), *election, "--secure-port=10260", "--master=https://127.0.0.1:1")
+    t.eventually("one that reaches no API server is not ready", lambda: readiness(10260)[0] == 500 and "refused" in readiness(10260)[1])
+    astray.stop()
     first = [start(t, link(t, name), *election) for name in ("kube-controller-manager", "kube-scheduler")]
     t.eventually("the API serves", lambda: kubectl("create", "deployment", "web", "--image=web", "--replicas=2"))
     t.eventually("both have acted", lambda: scheduled(2))
     for port in (10257, 10259):
         assert tripod_cluster.https_get("127.0.0.1", port, "/healthz", ssl._create_unverified_context(), 5) == (200, "ok")
+        t.eventually("it is ready", lambda port=port: readiness(port) == (200, "ok"))
     second = [start(t, link(t, name), *election, "--secure-port=0") for name in ("kube-controller-manager", "kube-scheduler")]
     for process in first:
         process.stop()

@@ -196,7 +196,8 @@ def test_a_flipped_bit_is_noticed(t):
         t.etcdctl("put", f"filler/{filler}", stdin="x" * MIB)
     flip()
     t.eventually("it leaves", lambda: board.pid() is None, 30)
-    assert re.search("restarting to repair: .*state.db is damaged", board.log_tail(20)), board.log_tail(20)
+    # A read of the API server may come upon that page first.
+    assert re.search("restarting to repair: .*state.db is damaged|fatal: etcd state is damaged: .*state.db", board.log_tail(20)), board.log_tail(20)
     board.start()
     t.cluster.wait_ready(30)
     assert t.etcdctl("get", "planted/bit", "--print-value-only", boards=[number]).out == "value-with-a-bit-to-flip\n"

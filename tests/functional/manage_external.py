@@ -36,6 +36,17 @@ def start_receiver(t):
     return receiver
 
 
+def test_init_refuses_what_cannot_work(t):
+    lab = t.cluster
+    init = ["init", "--dir", lab.folder / "refused", "--address", "192.0.2.11/24"]
+    lab.refused("is etcd-2's own", *init, "--topology", "external", "--boards", "6", "--virtual-ip", "192.0.2.15")
+    pki = lab.folder / "other-pki"
+    lab.tripod("pki", "init", "--dir", pki, "--board", "a=192.0.2.21")
+    lab.refused("--etcd-keyfile", *init, "--etcd-servers", "https://192.0.2.21:2379", "--etcd-cafile", pki / "etcd-ca.crt",
+                "--etcd-certfile", pki / "a/apiserver-etcd-client.crt", "--etcd-keyfile", pki / "a/apiserver.key")
+    assert not (lab.folder / "refused").exists()
+
+
 def test_adopt_makes_it(t):
     lab = t.cluster
     lab.timeout = 20
@@ -86,6 +97,7 @@ def test_rotation_backup_and_restore(t):
     lab.tripod("restore", lab.folder / "boards.backup", "--dir", lab.home, "--yes")
     lab.written = kept
     lab.check_data(SERVERS)
+    lab.refused("topology is external", "token", "create", "--board", f"board-9={lab.address(9)}/24")
 
 
 def start_real_etcd(t, number, data=None):

@@ -8,6 +8,7 @@
 #include "firmware/node/server_process.h"
 #include "platform/boards/net/source_address.h"
 #include "platform/linux/crash/signal_stack.h"
+#include "platform/linux/environment.h"
 #include "platform/linux/files/uncached_file.h"
 #include "platform/linux/signals.h"
 
@@ -57,8 +58,7 @@ int run_component(node::Component component, std::span<const std::string> argume
   const std::string_view name = names_of(component).at(std::to_underlying(component));
   const auto machine = linux_os::Machine::create(LogLevel::info);
   const os::World world = machine->world();
-  const auto environment = [&](const std::string& key) { return world.board.environment(key); };
-  auto configured = node::read_component_flags(component, arguments, environment)
+  auto configured = node::read_component_flags(component, arguments, linux_os::read_environment())
                         .and_then([&](node::ComponentFlags flags) {
                           return node::configure_component(
                               component, std::move(flags),

@@ -1,6 +1,7 @@
 #include "firmware/node/components/elected_component.h"
 
 #include "firmware/controllers/manager.h"
+#include "firmware/kube/client/client.h"
 #include "firmware/node/provisioning/renewing_transport.h"
 #include "firmware/node/provisioning/request_signer.h"
 #include "firmware/node/settings.h"
@@ -15,19 +16,44 @@ namespace {
 constexpr std::size_t component_pem_bytes_max = 256 * 1024;
 constexpr std::chrono::days self_signed_lifetime{365};
 constexpr Duration health_drain_timeout = Milliseconds(200);
+constexpr Duration api_check_interval = std::chrono::seconds(10);
+constexpr Duration api_retry_interval = std::chrono::seconds(1);
 
-/// As upstream, it is healthy while it runs, whether it leads or not.
+/// Reads the component's own Lease now and then, and says why if it cannot.
+Task<void> check_api(os::World world, http::Transport* api, std::string lease,
+                     std::string* failure) {
+  kube::Client client(*api, world.clock, {.may_write = {}});
+  const Logger log(world.log, "health");
+  do {
+    const auto read = co_await client.get(kube::resources::leases, "kube-system", lease);
+    if ((co_await async::current_scope()).cancelled()) co_return;
+    const std::string now = read || read.error().is_not_found() ? "" : read.error().to_string();
+    if (std::exchange(*failure, now) != now && !now.empty())
+      log.error("cannot use the API server of --kubeconfig", LogField("why", now));
+  } while (co_await async::sleep_for(world.clock,
+                                     failure->empty() ? api_check_interval : api_retry_interval));
+}
+
+/// As upstream, it is healthy while it runs, whether it leads or not. It is ready only while it can
+/// use the API.
 class HealthHandler final : public http::Handler {
  public:
   Task<void> handle(std::unique_ptr<http::Exchange> exchange) override {
     const std::string_view path = exchange->request().path;
     const std::string_view route = path.substr(0, path.find('?'));
     const bool is_check = route == "/healthz" || route == "/livez" || route == "/readyz";
-    http::ResponseHead head{.status = is_check ? 200 : 404,
+    const bool is_failed = route == "/readyz" && !api_failure.empty();
+    http::ResponseHead head{.status = is_failed  ? 500
+                                      : is_check ? 200
+                                                 : 404,
                             .headers = {{"content-type", "text/plain; charset=utf-8"}}};
     co_await http::send(*exchange, std::move(head),
-                        share(is_check ? "ok" : "expected /healthz, /livez or /readyz\n"));
+                        share(is_failed  ? api_failure + "\n"
+                              : is_check ? "ok"
+                                         : "expected /healthz, /livez or /readyz\n"));
   }
+
+  std::string api_failure = "the API server has not answered yet";
 };
 
 Result<pki::KeyPair> read_pair(os::Storage& storage, const TlsFiles& files) {
@@ -125,7 +151,11 @@ Task<Result<>> run_elected_component(os::World world, const ComponentConfig* com
       outcome = wrap("--secure-port", bound.error());
   }
   metrics::Registry metrics;
-  if (outcome && component->config.has(Role::scheduler)) {
+  const bool is_scheduler = component->config.has(Role::scheduler);
+  Scope checks(world.executor);
+  checks.spawn(check_api(world, &api, is_scheduler ? "kube-scheduler" : "kube-controller-manager",
+                         &handler.api_failure));
+  if (outcome && is_scheduler) {
     scheduler::Scheduler scheduler(api, world, std::move(setup.scheduler), &metrics);
     co_await run_until(world, scheduler.run(), stop);
   } else if (outcome) {
@@ -136,6 +166,8 @@ Task<Result<>> run_elected_component(os::World world, const ComponentConfig* com
     controllers::ControllerManager manager(api, world, std::move(options), &metrics);
     co_await run_until(world, manager.run(), stop);
   }
+  checks.cancel();
+  co_await checks.join();
   co_await health.drain(world.clock.now() + health_drain_timeout);
   co_await api.drain();
   co_return outcome;

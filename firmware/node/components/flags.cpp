@@ -32,7 +32,7 @@ class FlagReader {
   explicit FlagReader(Component component) : component_(component) {}
 
   void read_arguments(std::span<const std::string> arguments);
-  void read_environment(const std::function<std::string(const std::string&)>& environment);
+  void read_environment(const std::map<std::string, std::string>& environment);
   Result<ComponentFlags> finish() {
     TRY(problems_.result());
     return std::move(flags_);
@@ -95,8 +95,7 @@ void FlagReader::read_arguments(std::span<const std::string> arguments) {
   }
 }
 
-void FlagReader::read_environment(
-    const std::function<std::string(const std::string&)>& environment) {
+void FlagReader::read_environment(const std::map<std::string, std::string>& environment) {
   std::set<std::string_view> known;
   for (const FlagRow& row : flag_rows()) {
     if (row.is_of(component_)) known.insert(row.flag);
@@ -104,13 +103,17 @@ void FlagReader::read_environment(
   for (const ini::Setting& setting : config_keys()) {
     if (setting.section == "etcd") known.insert(setting.key);
   }
-  for (const std::string_view flag : known) {
-    const std::string variable = variable_of(flag);
-    std::string value = environment(variable);
-    if (value.empty()) continue;
-    if (given_.contains(flag))
-      problems_.add(std::format("{}: --{} is given, too; expected one of them", variable, flag));
-    take(std::string(flag), std::move(value), variable);
+  for (const auto& [variable, value] : environment) {
+    if (!variable.starts_with("ETCD_") || value.empty()) continue;
+    const auto flag = std::ranges::find(known, variable, variable_of);
+    // As upstream, it only warns: Kubernetes sets such variables for a Service named etcd.
+    if (flag == known.end()) {
+      flags_.warnings.push_back(variable + " has no effect: tripod has no such flag");
+      continue;
+    }
+    if (given_.contains(*flag))
+      problems_.add(std::format("{}: --{} is given, too; expected one of them", variable, *flag));
+    take(std::string(*flag), value, variable);
   }
 }
 
@@ -190,9 +193,9 @@ std::string ComponentFlags::process_flag(std::string_view flag, std::string_view
   return found == process_flags.end() ? std::string(fallback) : found->second;
 }
 
-Result<ComponentFlags> read_component_flags(
-    Component component, std::span<const std::string> arguments,
-    const std::function<std::string(const std::string&)>& environment) {
+Result<ComponentFlags> read_component_flags(Component component,
+                                            std::span<const std::string> arguments,
+                                            const std::map<std::string, std::string>& environment) {
   FlagReader reader(component);
   reader.read_arguments(arguments);
   if (component == Component::etcd) reader.read_environment(environment);

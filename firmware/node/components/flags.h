@@ -29,11 +29,11 @@ struct ComponentFlags {
   std::string process_flag(std::string_view flag, std::string_view fallback = "") const;
 };
 
-/// Takes `--flag=value`, `--flag value`, and both with one dash. `environment` gives a variable's
-/// value, or an empty one; etcd also takes its flags from ETCD_NAME and the like. Fails with a line
+/// Takes `--flag=value`, `--flag value`, and both with one dash. etcd also takes
+/// its flags from ETCD_NAME and the like. Fails with a line
 /// for each flag that it refuses.
-Result<ComponentFlags> read_component_flags(
-    Component component, std::span<const std::string> arguments,
-    const std::function<std::string(const std::string&)>& environment);
+Result<ComponentFlags> read_component_flags(Component component,
+                                            std::span<const std::string> arguments,
+                                            const std::map<std::string, std::string>& environment);
 
 }  // namespace tripod::node

@@ -383,16 +383,16 @@ Result<> check_plan(const ClusterPlan& plan) {
   return {};
 }
 
-Result<ClusterPlan> plan_cluster(os::Storage& storage, const protocol::InitCluster& request) {
+Result<ClusterPlan> plan_cluster(os::World world, const protocol::InitCluster& request) {
   auto plan = TRY(plan_of(request));
-  TRY(apply_topology(storage, request, plan));
+  TRY(apply_topology(world, request, plan));
   TRY(first_service_address(plan.service_cidr));
   return plan;
 }
 
 Result<std::string> init_cluster(os::World world, const protocol::InitCluster& request) {
   if (request.dir.empty()) return refuse({.field = "dir"}, "expected the folder to write to");
-  const ClusterPlan plan = TRY(plan_cluster(world.storage, request));
+  const ClusterPlan plan = TRY(plan_cluster(world, request));
   TRY(check_plan(plan));
   return write_cluster(world, request, plan);
 }
@@ -431,6 +431,8 @@ Result<std::string> write_cluster(os::World world, const protocol::InitCluster& 
       folder);
   if (plan.etcd_boards > 0)
     text += std::format("  the same holds for {}/etcd-N, the boards that run only etcd\n", folder);
+  if (plan.etcd_boards > 0 && plan.etcd_boards < 3)
+    text += "  with fewer than three boards for etcd, the loss of one stops the cluster\n";
   text +=
       "  admin.conf is for kubectl, pki/update.key for `tools/image --update-key`;"
       " keep both, and pki/, off the boards\n";

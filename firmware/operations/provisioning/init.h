@@ -75,7 +75,7 @@ std::string board_ini(const ClusterPlan& plan, std::size_t index);
 Result<> check_plan(const ClusterPlan& plan);
 
 /// What init_cluster() would write for this request. Its settings are not checked yet.
-Result<ClusterPlan> plan_cluster(os::Storage& storage, const protocol::InitCluster& request);
+Result<ClusterPlan> plan_cluster(os::World world, const protocol::InitCluster& request);
 
 /// Writes --dir; keeps certificates that are there, so that it can be run again with more boards.
 /// The result says what was made and what to do with it.

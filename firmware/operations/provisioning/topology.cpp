@@ -10,6 +10,7 @@
 #include "platform/base/text.h"
 #include "platform/os/text_file.h"
 #include "platform/pki/authority.h"
+#include "platform/tls/context.h"
 
 namespace tripod::operations {
 namespace {
@@ -24,7 +25,7 @@ std::size_t etcd_boards_of(const protocol::TopologyOptions& options) {
       options.etcd_boards.value_or(usual_etcd_boards), static_cast<std::int64_t>(boards_max)));
 }
 
-Result<> use_foreign_etcd(os::Storage& storage, const protocol::TopologyOptions& options,
+Result<> use_foreign_etcd(os::World world, const protocol::TopologyOptions& options,
                           ClusterPlan& plan) {
   for (const std::string& url : options.etcd_servers)
     TRY(explain({.field = "etcd-servers"}, node::parse_endpoint(url)));
@@ -34,13 +35,28 @@ Result<> use_foreign_etcd(os::Storage& storage, const protocol::TopologyOptions&
         std::tuple("etcd-certfile", &options.etcd_certfile, "client.crt"),
         std::tuple("etcd-keyfile", &options.etcd_keyfile, "client.key")}) {
     if (path->has_value() != needs_files)
-      return refuse({.field = flag}, "expected a file for etcd servers with https, and none else");
+      return refuse({.field = flag}, "{}",
+                    needs_files ? "expected a file, because etcd's servers use https"
+                                : "this is only for etcd servers with https");
     if (!needs_files) continue;
-    const std::string pem = TRY(explain(
-        {.field = flag}, os::read_text_file(storage, **path, management::profile_file_bytes_max)));
+    const std::string pem =
+        TRY(explain({.field = flag},
+                    os::read_text_file(world.storage, **path, management::profile_file_bytes_max)));
     if (std::string_view(name).ends_with(".crt"))
       TRY(explain({.field = flag}, pki::describe_bundle(pem, **path)));
     plan.etcd_files[std::format("{}/{}", foreign_etcd_folder, name)] = pem;
+  }
+  if (needs_files) {
+    const auto file = [&](std::string_view name) {
+      return plan.etcd_files.at(std::format("{}/{}", foreign_etcd_folder, name));
+    };
+    TRY(explain({.field = "etcd-keyfile"},
+                tls::Context::open(tls::Context::Side::client,
+                                   {.certificate_pem = file("client.crt"),
+                                    .key_pem = file("client.key"),
+                                    .authority_pem = file("ca.crt"),
+                                    .peers = tls::PeerCertificates::required},
+                                   world.entropy)));
   }
   plan.etcd_servers = join(options.etcd_servers, ",");
   return {};
@@ -63,8 +79,7 @@ std::size_t usual_control_plane(const protocol::TopologyOptions& options) {
   return usual_api_servers + etcd_boards_of(options);
 }
 
-Result<> apply_topology(os::Storage& storage, const protocol::InitCluster& request,
-                        ClusterPlan& plan) {
+Result<> apply_topology(os::World world, const protocol::InitCluster& request, ClusterPlan& plan) {
   const protocol::TopologyOptions& options = request.topology;
   const bool has_servers = !options.etcd_servers.empty();
   if (options.topology && options.topology != "external" &&
@@ -75,7 +90,7 @@ Result<> apply_topology(os::Storage& storage, const protocol::InitCluster& reque
   if (options.etcd_boards && (!options.is_external() || has_servers))
     return refuse({.field = "etcd-boards"},
                   "this is for the external topology, unless etcd's servers are named");
-  TRY(use_foreign_etcd(storage, options, plan));
+  TRY(use_foreign_etcd(world, options, plan));
   if (!options.is_external()) return {};
   if (request.witness) return refuse({.field = "witness"}, "a witness is for the stacked topology");
   if (has_servers) return {};
@@ -92,8 +107,16 @@ Result<> apply_topology(os::Storage& storage, const protocol::InitCluster& reque
         {.field = "signers"},
         "a board with only etcd renews its certificates by itself, so it needs the CA keys");
   const std::size_t first = plan.boards.size() - plan.etcd_boards;
-  for (std::size_t i = 0; i < plan.etcd_boards; ++i)
-    plan.boards[first + i].name = std::format("etcd-{}", i + 1);
+  for (std::size_t i = 0; i < plan.etcd_boards; ++i) {
+    PlannedBoard& board = plan.boards[first + i];
+    board.name = std::format("etcd-{}", i + 1);
+    // Such a board does not have this setting, so it cannot check it.
+    for (const std::string& shared : ini::split_list(plan.virtual_ip)) {
+      if (shared.substr(0, shared.find('/')) == board.ip)
+        return refuse({.field = "virtual-ip"}, "{} is {}'s own; expected one that no board has",
+                      board.ip, board.name);
+    }
+  }
   return {};
 }
 

@@ -13,8 +13,7 @@ std::size_t control_plane_max(const protocol::TopologyOptions& options);
 std::size_t usual_control_plane(const protocol::TopologyOptions& options);
 
 /// Checks the options, reads the files that they name, and renames the boards that run only etcd.
-Result<> apply_topology(os::Storage& storage, const protocol::InitCluster& request,
-                        ClusterPlan& plan);
+Result<> apply_topology(os::World world, const protocol::InitCluster& request, ClusterPlan& plan);
 
 /// The lines of [node] and of [apiserver] that only the external topology has.
 std::string external_node_lines(const ClusterPlan& plan, std::size_t index);

@@ -242,7 +242,7 @@ Task<Result<Adoption>> plan_new_cluster(Context* context, const protocol::Adopt*
   const auto planned = CO_TRY(plan_addresses_of(*request, blank));
   const auto init =
       CO_TRY(init_request(*context, *request, blank, std::span(planned).first(members)));
-  ClusterPlan plan = CO_TRY(plan_cluster(context->world.storage, init));
+  ClusterPlan plan = CO_TRY(plan_cluster(context->world, init));
   plan.more_board_lines = CO_TRY(lease_lines(*request, blank));
   CO_TRY(check_assignments(*context, request->settings, plan));
   std::vector<Member> wanted;

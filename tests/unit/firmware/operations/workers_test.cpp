@@ -11,13 +11,14 @@ namespace tripod::operations {
 namespace {
 
 Profile planned_profile(std::size_t index, std::string virtual_ip = "192.168.1.10") {
-  test::NoStorage storage;
+  test::VirtualLoop loop;
+  const test::TestWorld machine(loop, "laptop");
   const auto plan = plan_cluster(
-      storage, {.addresses = {"192.168.1.11/24"},
-                .boards = 3,
-                .pods = true,
-                .witness = true,
-                .network = {.virtual_ip = std::move(virtual_ip), .gateway = "192.168.1.1"}});
+      machine.world, {.addresses = {"192.168.1.11/24"},
+                      .boards = 3,
+                      .pods = true,
+                      .witness = true,
+                      .network = {.virtual_ip = std::move(virtual_ip), .gateway = "192.168.1.1"}});
   CHECK(plan.has_value());
   return {"/etc/tripod/tripod.ini", management::data_folder, board_ini(*plan, index), {}};
 }

@@ -18,13 +18,12 @@ constexpr std::string_view api_flags =
     "--etcd-servers=http://a:2379 --tls-cert-file=a --tls-private-key-file=b --client-ca-file=c ";
 
 Result<ComponentConfig> configure(Component component, const std::string& line,
-                                  std::map<std::string, std::string> environment = {}) {
+                                  const std::map<std::string, std::string>& environment = {}) {
   std::vector<std::string> arguments;
   for (const std::string_view word : split(line, ' ')) {
     if (!word.empty()) arguments.emplace_back(word);
   }
-  ComponentFlags flags = TRY(read_component_flags(
-      component, arguments, [&](const std::string& name) { return environment[name]; }));
+  ComponentFlags flags = TRY(read_component_flags(component, arguments, environment));
   return configure_component(component, std::move(flags), {"Pi_1", "192.168.1.11"});
 }
 
@@ -52,6 +51,8 @@ TEST(ComponentFlags, etcd_reads_its_environment_unless_a_flag_says_the_same) {
               HasSubstr("ETCD_NAME: --name is given, too"));
   EXPECT_THAT(configure(Component::etcd, "", {{"ETCD_PEER_CERT_ALLOWED_CN", "x"}}).error().message,
               HasSubstr("ETCD_PEER_CERT_ALLOWED_CN: tripod does not support"));
+  EXPECT_THAT(configure(Component::etcd, "", {{"ETCD_DATADIR", "x"}}).value().warnings,
+              testing::Contains(HasSubstr("ETCD_DATADIR has no effect")));
 }
 
 TEST(ComponentFlags, a_switch_takes_its_value_in_both_forms) {
