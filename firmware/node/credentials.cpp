@@ -154,9 +154,11 @@ Result<Credentials> load_credentials(const Config& config, os::World world) {
   const EtcdSection& etcd = config.etcd;
   const bool serves_etcd = config.has(Role::etcd);
   const bool serves_api = config.has(Role::apiserver);
+  const TlsFiles& own = config.management_files;
   const ApiserverSection& api = config.apiserver;
   const bool proxies = serves_api && !api.proxy_files.certificate.empty();
   const bool peers_use_tls = serves_etcd && any_tls(etcd.options.listen_peer_urls);
+  const bool etcd_uses_tls = config.external_etcd() && !api.etcd_files.authority.empty();
   const Wanted wanted[] = {
       {serves_etcd && (any_tls(etcd.listen_client_urls) || any_tls(etcd.listen_metrics_urls)),
        &Credentials::etcd_server,
@@ -176,12 +178,7 @@ Result<Credentials> load_credentials(const Config& config, os::World world) {
        etcd.peer_files,
        required,
        {"tripod-raft/1"}},
-      {config.external_etcd() && !config.apiserver.etcd_files.authority.empty(),
-       &Credentials::etcd_client,
-       client,
-       config.apiserver.etcd_files,
-       required,
-       {"h2"}},
+      {etcd_uses_tls, &Credentials::etcd_client, client, api.etcd_files, required, {"h2"}},
       {serves_api, &Credentials::apiserver, server, api.files, optional, {"h2", "http/1.1"}},
       {config.has(Role::apiserver),
        &Credentials::kubelet,
@@ -189,6 +186,12 @@ Result<Credentials> load_credentials(const Config& config, os::World world) {
        config.apiserver.kubelet_files,
        config.apiserver.kubelet_files.authority.empty() ? none : required,
        {"http/1.1"}},
+      {!own.certificate.empty(),
+       &Credentials::worker_server,
+       server,
+       own,
+       required,
+       {"h2", "http/1.1"}},
       {proxies, &Credentials::proxy_client, client, api.proxy_files, none, {"http/1.1"}},
       {config.has(Role::balancer),
        &Credentials::health_check,
@@ -212,8 +215,6 @@ Result<Credentials> load_credentials(const Config& config, os::World world) {
   if (problems.any()) return problems.error();
   TRY(add_health_check(credentials, loader, config.own_files, world));
   if (config.is_worker()) TRY(add_worker_contexts(credentials, loader, config.kubelet.files));
-  if (const TlsFiles& files = config.management_files; !files.certificate.empty())
-    credentials.worker_server = TRY(loader.open(server, files, required, {"h2", "http/1.1"}));
   return credentials;
 }
 

@@ -73,7 +73,8 @@ tripod_library(operations COLD
 target_include_directories(tripod_operations PRIVATE ${CMAKE_BINARY_DIR}/generated)
 
 # The console describes each setting by the same comment as docs/reference/settings.md does.
-foreach(example ${CMAKE_SOURCE_DIR}/config/board-1.ini ${CMAKE_SOURCE_DIR}/config/external/board-1.ini)
+foreach(name board-1.ini external/board-1.ini external/etcd-1.ini)
+  set(example ${CMAKE_SOURCE_DIR}/config/${name})
   file(READ ${example} text)
   string(APPEND example_settings "${text}\n")
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${example})

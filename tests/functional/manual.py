@@ -20,7 +20,7 @@ def test_every_setting_is_listed(t):
 
 def test_every_setting_has_a_text(t):
     missing = [(section, key) for (section, key), text in docs_command.descriptions().items() if key and not text]
-    assert not missing, f"no comment above these keys in config/board-1.ini or config/external/board-1.ini: {missing}"
+    assert not missing, f"no comment above these keys in the example files of config/: {missing}"
 
 
 def example_commands(text):
@@ -35,7 +35,8 @@ def test_examples_name_only_commands_flags_and_settings_that_exist(t):
     for page in [ROOT / "README.md", *(ROOT / "docs").rglob("*.md")]:
         for line in example_commands(page.read_text()):
             flags = [command.flags() for command in commands if f"{line} ".startswith(f"{command.name} ")]
-            assert flags and set(re.findall(r"--[\w.-]+", line)) <= set().union(*flags), (page.name, line)
+            is_component = line.startswith(("etcd ", "kube-"))  # their flags are upstream's
+            assert flags and (is_component or set(re.findall(r"--[\w.-]+", line)) <= set().union(*flags)), (page.name, line)
             assert set(re.findall(r"[ \[](\w[\w-]*)\.([\w-]+)=", line.partition(" --")[0])) <= set(settings), (page.name, line)
             checked += 1
     assert checked > 40

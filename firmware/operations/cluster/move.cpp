@@ -179,6 +179,24 @@ Task<Result<Cluster>> resume_move(Context* context, Destination* to) {
   co_return co_await lock_boards(context, std::move(cluster), Browse::never);
 }
 
+/// Each member enters its new address by itself, and the others then connect to it again.
+Task<Result<>> wait_for_member_list(Context* context, const Destination* to) {
+  constexpr std::chrono::seconds timeout{30};
+  std::vector<std::string> hosts;
+  std::ranges::transform(to->boards, std::back_inserter(hosts), &protocol::BoardRecord::address);
+  const auto has_moved = [&](const Member& member) {
+    return member.connected && std::ranges::contains(hosts, member.address);
+  };
+  for (Wait wait(*context, timeout);;) {
+    const Cluster cluster = co_await survey(context, Browse::never, hosts);
+    if (cluster.has_quorum() && std::ranges::all_of(cluster.members, has_moved)) break;
+    if (CO_TRY(co_await wait.next())) continue;
+    context->warn("etcd does not list all of its members at their new addresses yet");
+    break;
+  }
+  co_return Result<>{};
+}
+
 }  // namespace
 
 Command move_cluster(Context* context, protocol::MoveCluster request) {
@@ -203,6 +221,7 @@ Command move_cluster(Context* context, protocol::MoveCluster request) {
       workers.push_back({.planned = {.name = each.name, .address = each.address}});
   }
   CO_TRY(co_await register_workers(context, &moved, std::move(workers)));
+  CO_TRY(co_await wait_for_member_list(context, &to));
   warn_unless_recorded(*context, co_await update_consoles(context, updatable_consoles(moved),
                                                           {.server = to.server}));
   co_return Output{std::format("The cluster is ready at {}{}\n", to.server,
