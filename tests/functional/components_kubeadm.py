@@ -73,7 +73,8 @@ def start_control_plane(t, machine, first):
         phase(machine, *words)
     for name in COMPONENTS:
         (machine.disk / "bin" / name).symlink_to(t.cluster.binary)
-        manifest = run([peer("kubectl-1.32"), "annotate", "--local", "-f", machine.disk / f"etc/kubernetes/manifests/{name}.yaml", "read=yes", "-o=json"])
+        manifest = run([peer("kubectl-1.32"), "annotate", "--local", "-f", machine.disk / f"etc/kubernetes/manifests/{name}.yaml",
+                        "read=yes", "-o=json"])
         machine.add_service(*manifest.json()["spec"]["containers"][0]["command"])
     machine.start_services()
 

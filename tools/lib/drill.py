@@ -1,6 +1,7 @@
 """The failover drill of tools/cluster and tools/qemu: each board loses its power in turn, while a client writes."""
 
 import contextlib
+import functools
 import http.client
 import itertools
 import json
@@ -162,7 +163,7 @@ class Drill:
 
     def kill(self, victim: Any) -> None:
         held = {"6443"} | {column for column, lease in ELECTED.items()
-                           if self.until(f"{lease} has a leader", lambda name=lease: self.holder_of(name)) == victim.name}
+                           if self.until(f"{lease} has a leader", functools.partial(self.holder_of, lease)) == victim.name}
         if self.until("etcd has a leader", self.etcd_leader) is victim:
             held.add("ETCD LEADER")
         try:

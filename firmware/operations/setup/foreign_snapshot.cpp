@@ -34,15 +34,14 @@ Result<> check_has_voter(const protocol::Restore& request, const Site& site) {
 }
 
 Result<std::string> write_foreign_snapshot(const Context& context, const Backup& backup) {
-  const std::string file =
-      std::format("{}/etcd-snapshot-{}.db", context.home(), time_in_name(backup));
+  std::string file = std::format("{}/etcd-snapshot-{}.db", context.home(), time_in_name(backup));
   const Bytes snapshot = TRY(archive::gunzip(backup.snapshot_gz, foreign_snapshot_bytes_max));
   TRY(context.world.storage.replace_file(file, snapshot, 0600));
   return file;
 }
 
 Result<std::string> write_saved_boards(const Context& context, const Backup& backup) {
-  const std::string folder = std::format("{}/boards-{}", context.home(), time_in_name(backup));
+  std::string folder = std::format("{}/boards-{}", context.home(), time_in_name(backup));
   for (const Profile& profile : backup.site.profiles) {
     const std::string own = folder + "/" + TRY(profile.config()).name;
     TRY(management::write_private(context.world.storage, own + "/tripod.ini", profile.settings));
