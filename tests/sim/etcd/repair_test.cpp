@@ -338,15 +338,13 @@ TEST_F(RepairTest, a_copy_votes_again_once_all_members_have_agreed_with_it) {
   restart(1);
 }
 
-TEST_F(RepairTest, no_state_is_fetched_from_members_that_differ_until_the_wrong_one_is_off) {
+TEST_F(RepairTest, the_rows_that_are_left_decide_between_two_members_that_differ) {
   found(3);
   for (const std::size_t node : {0UZ, 1UZ, 2UZ}) cluster->stop(node);
   plant_wrong_value(0);
   flip(2, "state.db", value_of(3));
   for (const std::size_t node : {0UZ, 1UZ}) cluster->boot_and_heal(node);
-  EXPECT_EQ(boot_and_count(2), -1);
-  cluster->stop(0);
-  EXPECT_EQ(keys_on(2), 20);
+  EXPECT_EQ(boot_and_count(2), 20);
 }
 
 TEST_F(RepairTest, a_lone_donor_must_agree_with_the_rows_that_are_left) {

@@ -139,10 +139,12 @@ Task<Result<DonorClient::Survey>> DonorClient::survey(Damage::Part part) {
   survey.has_conflict = any_differ(hashes);
   // The learner would get its state from the leader, whichever that is.
   const std::vector<MemberId> trusted = is_log ? std::vector<MemberId>() : find_most_voted(hashes);
+  // This member's own rows then decide, as they do with a lone donor.
+  const bool is_tie = survey.has_conflict && trusted.empty() && !is_log && !recipient_.is_outvoted;
   for (std::size_t place = 0; place < answers.size(); ++place) {
     Peer& peer = answers[place].peer;
-    peer.is_confirmed = votes_for(answers[place].response->hash, hashes) > 1;
-    if (!survey.has_conflict || std::ranges::contains(trusted, place)) {
+    peer.is_confirmed = !is_tie && votes_for(answers[place].response->hash, hashes) > 1;
+    if (!survey.has_conflict || is_tie || std::ranges::contains(trusted, place)) {
       survey.donors.push_back(peer);
     } else {
       survey.refusals.push_back(peer.name + ": the other members' states differ");
