@@ -82,11 +82,16 @@ void Housekeeper::after_apply() {
   if (store_.space().compacting() && !compact_timer_) compact();
 }
 
+/// A hash or a snapshot commits, and no write may follow that.
+bool Housekeeper::has_unflushed_writes() const {
+  return store_.db().in_transaction() || bytes_since_checkpoint_ > 0;
+}
+
 void Housekeeper::commit_if_busy() {
   const std::size_t bytes = store_.db().uncommitted_bytes();
   bytes_before_interval_ = std::min(bytes_before_interval_, bytes);
   if (bytes - bytes_before_interval_ >= options_.state_commit_bytes) commit();
-  if (commit_timer_ || stopped_ || paused_ || !store_.db().in_transaction()) return;
+  if (commit_timer_ || stopped_ || paused_ || !has_unflushed_writes()) return;
   commit_timer_ = world_.clock.call_at(world_.clock.now() + options_.state_commit_interval,
                                        [this] { end_interval(); });
 }
@@ -96,7 +101,7 @@ void Housekeeper::end_interval() {
   StateDb& db = store_.db();
   db.release_memory();
   store_.watches().expire_recent();
-  if (!db.in_transaction()) return;
+  if (!has_unflushed_writes()) return;
   bytes_before_interval_ = db.uncommitted_bytes();
   if (world_.clock.now() - checkpointed_at_ >= options_.state_flush_interval ||
       db.cache_bytes() >= options_.state_dirty_bytes_max ||

@@ -83,6 +83,7 @@ class Housekeeper {
   void commit_for_waiters();
   /// Commits if much has changed in this interval.
   void commit_if_busy();
+  bool has_unflushed_writes() const;
   void end_interval();
   /// Makes the open transaction durable, with as few writes as possible.
   void flush();
