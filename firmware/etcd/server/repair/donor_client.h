@@ -44,7 +44,8 @@ class DonorClient {
 
   std::vector<Peer> peers() const;
   /// Who would repair that part. If their states differ, only those with the most votes give a
-  /// state (after a tie, all may), and nobody replaces a member. Fails with `not_found` if the owner has removed this one.
+  /// state (after a tie, all may), and nobody replaces a member.
+  /// Fails with `not_found` if the owner has removed this one.
   Task<Result<Survey>> survey(Damage::Part part);
   /// Makes that member's state the spare one (DataFiles). Unless it is confirmed, it must agree
   /// with every row that this member can still read.
