@@ -369,8 +369,12 @@ TEST_F(RepairTest, members_that_are_all_damaged_serve_on_and_say_so) {
     for (const std::size_t node : {0UZ, 1UZ}) flip(node, "state.db", "middle");
     for (const std::size_t node : {0UZ, 1UZ}) EXPECT_FALSE(asks_for_restart(node));
     EXPECT_FALSE(cluster->wait(cluster->member(0).hash_kv({})));
+    EXPECT_EQ(keys_on(1), 20);
     write(1);
-    EXPECT_EQ(keys_on(1), 21);
+    // A range over all keys would now step over the damaged row, which lies between them.
+    const auto last =
+        cluster->wait(cluster->member(1).range({.key = "key-21"}, Credentials::board()));
+    EXPECT_TRUE(last && last->kvs.size() == 1);
     EXPECT_EQ(last_report().stage, Damage::Stage::stuck);
     for (const std::size_t node : {0UZ, 1UZ}) cluster->crash(node);
   }
