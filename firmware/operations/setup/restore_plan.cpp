@@ -170,6 +170,14 @@ Result<> choose_restore_targets(const protocol::Restore& request, Site& site, Re
                   "{} is not in the backup; switch it off or reset it first", name);
   }
   facts.left_out = TRY(leave_out_boards(request, found, site, facts.wanted));
+  for (const Board& board : found.boards) {
+    const auto owner = std::ranges::find(facts.wanted, board.address, &Member::address);
+    if (board.answers() && owner != facts.wanted.end() &&
+        !std::ranges::contains(facts.wanted, board.name, &Member::name))
+      return refuse({.remedies = {remedy::shut_down(board.name)}},
+                    "{} is not in the backup, and has the address of {}; switch it off first",
+                    board.name, owner->name);
+  }
   facts.boards =
       TRY(assign_boards(spares_for_restore(request, found, facts.wanted), found, facts.wanted));
   return {};
