@@ -10,6 +10,10 @@ namespace {
 
 void add_failures(const Scenario& scenario, const Workload& workload, App& app) {
   std::vector<Finding> findings = find_lost_data(scenario, workload);
+  for (const kube::PodFiles& files : app.files) {
+    if (files.board == scenario.board)
+      findings.emplace_back(Cause::pod_files, describe_files(files));
+  }
   Finding serving = check_serving(scenario, workload);
   if (app.ready == 0 && serving.verdict == Verdict::stops && serving.cause != Cause::no_quorum &&
       !std::ranges::contains(app.pods, scenario.board, &PodSummary::board)) {
@@ -29,6 +33,17 @@ void add_failures(const Scenario& scenario, const Workload& workload, App& app) 
       app.failures.push_back(
           finding.describe(scenario.board, !scenario.model.snapshot.facts.is_external()));
   }
+}
+
+/// No backup has them.
+void add_pod_files(const Snapshot& snapshot, App& app) {
+  for (const kube::PodFiles& files : snapshot.pod_files.items) {
+    const auto is_its_pod = [&](const PodSummary& pod) {
+      return kube::make_key(app.name_space, pod.name) == files.pod && pod.board == files.board;
+    };
+    if (std::ranges::any_of(app.pods, is_its_pod)) app.files.push_back(files);
+  }
+  if (!app.files.empty()) app.backup = {Backup::State::missing};
 }
 
 bool runs_only_on(const Workload& workload, const std::vector<std::string>& boards) {
@@ -73,6 +88,7 @@ std::vector<App> assess(const Snapshot& snapshot) {
     app.addresses = addresses_of(snapshot, model.services, workload);
     app.warning = warnings_of(snapshot, model.services, workload);
     backups.describe(workload, app);
+    add_pod_files(snapshot, app);
   }
   NodeNames boards;
   for (std::string& name : snapshot[kube::resources::nodes].keys()) boards.insert(std::move(name));

@@ -1,6 +1,9 @@
 #include "firmware/apps/finding.h"
 
+#include <format>
 #include <utility>
+
+#include "platform/base/human_size.h"
 
 namespace tripod::apps {
 namespace {
@@ -147,6 +150,11 @@ constexpr Wording wordings[] = {
      "Copy them into a new claim of the class replicated, or rely on backups."},
     {Cause::host_data, "host-data", Verdict::loses_data, "The data in {} are only on that board.",
      "Move them to a claim of the class replicated."},
+    {Cause::pod_files, "pod-files", Verdict::loses_data,
+     "Its files in {} are in no claim. They are erased whenever its pod is replaced, as by a "
+     "reboot.",
+     "Copy them out, and mount a claim at that path. Most charts have a value named persistence "
+     "for that."},
     {Cause::sole_copy, "sole-copy", Verdict::loses_data,
      "The only current copy of {} is on that board.",
      "Start the board of its second copy, and wait until the volume is healthy.",
@@ -168,6 +176,12 @@ std::optional<Verdict> parse_risk(std::string_view name) {
   Verdict verdict{};
   json::read_fields(json::Value(name), verdict);
   return is_risk(verdict) ? std::optional(verdict) : std::nullopt;
+}
+
+std::string describe_files(const kube::PodFiles& files) {
+  return std::format(
+      "{} ({}, {}{})", files.path, files.is_image_volume ? "a VOLUME of its image" : "an emptyDir",
+      files.has_more ? "more than " : "", human_size(static_cast<std::int64_t>(files.bytes)));
 }
 
 Finding::Finding(Cause why, std::string what)

@@ -56,6 +56,7 @@ enum class Cause : std::uint8_t {
   local_path,
   worker_data,
   host_data,
+  pod_files,
   sole_copy,
 };
 

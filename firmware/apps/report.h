@@ -3,6 +3,7 @@
 
 #include <array>
 
+#include "firmware/kube/pods/pod_files.h"
 #include "platform/json/fields.h"
 
 namespace tripod::apps {
@@ -95,6 +96,9 @@ struct ClaimSummary {
   }
 };
 
+/// "/config (an emptyDir, 12 kB)"
+std::string describe_files(const kube::PodFiles& files);
+
 struct App {
   std::string name_space = {};
   std::string kind = {};
@@ -104,8 +108,9 @@ struct App {
   std::vector<std::string> addresses = {};
   std::vector<PodSummary> pods = {};
   std::vector<ClaimSummary> claims = {};
-  Backup backup = {};    // the worst of its data
-  Verdict verdict = {};  // the worst of all boards
+  std::vector<kube::PodFiles> files = {};  // outside its claims
+  Backup backup = {};                      // the worst of its data
+  Verdict verdict = {};                    // the worst of all boards
   bool is_accepted = false;
   std::optional<Verdict> accepted_risk = {};
   std::string warning = {};            // what is wrong with it already
@@ -125,6 +130,7 @@ struct App {
     visit("addresses", self.addresses);
     visit("pods", self.pods);
     visit("claims", self.claims);
+    visit("files", self.files, json::Empty::omitted);
     visit("backup", self.backup);
     visit("verdict", self.verdict);
     visit("accepted", self.is_accepted);

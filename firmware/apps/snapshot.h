@@ -10,6 +10,7 @@
 #include "firmware/kube/client/resource.h"
 #include "firmware/kube/client/store.h"
 #include "firmware/kube/ingress/local_hosts.h"
+#include "firmware/kube/pods/pod_files.h"
 #include "firmware/scheduler/config.h"
 
 namespace tripod::apps {
@@ -48,6 +49,7 @@ class Snapshot {
   std::set<std::string> indispensable_boards;
   /// By board: what further copies of replicated volumes may take.
   std::map<std::string, std::int64_t> spare_bytes;
+  kube::PodFilesReport pod_files;
   /// When the backup of that name was made, in RFC 3339; empty if the name does not say.
   std::function<std::string(std::string_view name)> time_of_backup;
 

@@ -17,9 +17,14 @@ tripod_library(backup COLD
     namespaces/restore_namespace.cpp
     namespaces/saved_namespace.cpp
     restic/catalog.cpp
+    restic/claim_download.cpp
+    restic/claim_groups.cpp
     restic/claim_job.cpp
     restic/claim_save.cpp
+    restic/claim_swap.cpp
     restic/consistency/capture.cpp
+    restic/file_groups.cpp
+    restic/group_save.cpp
     restic/output.cpp
     restic/repository_backup.cpp
     restic/repository_files.cpp
@@ -28,11 +33,13 @@ tripod_library(backup COLD
     restic/save.cpp
     restic/sparse_files.cpp
     restic/verify.cpp
+    restore/replacement.cpp
     restore/restore_claim.cpp
     restore/restore_files.cpp
     restore/restore_folders.cpp
     restore/restore_volumes.cpp
     restore/source.cpp
+    restore/undo.cpp
     stores/s3_client.cpp
     stores/s3_store.cpp
     stores/stores.cpp

@@ -6,6 +6,7 @@
 #include "firmware/admin/boards/jobs.h"
 #include "firmware/backup/capture_cluster.h"
 #include "firmware/backup/commands.h"
+#include "firmware/backup/restic/file_groups.h"
 #include "firmware/backup/stores/stores.h"
 #include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/volumes/inventory.h"
@@ -149,9 +150,15 @@ bool is_in_missing_note(const std::string& note, const std::string& claim) {
 std::vector<protocol::ClaimBackup> BackupSummary::claims_in(const std::string& name) const {
   std::vector<protocol::ClaimBackup> claims;
   for (const SavedVolume& volume : volumes) {
-    if (volume.error.empty())
-      claims.push_back(
-          {volume.claim, volume.name, protocol::ClaimBackup::Outcome::saved, "", printable(name)});
+    if (!volume.error.empty()) continue;
+    using Outcome = protocol::ClaimBackup::Outcome;
+    const bool is_apart = !volume.apart.empty();
+    claims.push_back({.claim = volume.claim,
+                      .volume = volume.name,
+                      .outcome = is_apart ? Outcome::inconsistent : Outcome::saved,
+                      .detail = printable(volume.apart),
+                      .last_good = is_apart ? "" : printable(name),
+                      .is_apart = is_apart});
   }
   return claims;
 }
@@ -172,8 +179,7 @@ Task<Result<BackupSummary>> write_backup(Context* context, const Cluster* cluste
                                          BackupContents contents, Sink* sink) {
   BackupWriter writer(context->world, *sink, contents.passphrase);
   CO_TRY(co_await writer.begin(std::move(contents.cluster)));
-  for (const Volume& volume : contents.volumes)
-    CO_TRY(co_await save_volume(context, cluster, volume, &writer));
+  CO_TRY(co_await save_volumes(context, cluster, std::move(contents.volumes), &writer));
   CO_TRY(co_await writer.finish());
   BackupSummary summary{.size_bytes = writer.size_bytes(), .volumes = writer.volumes()};
   if (!contents.list_error.empty())
@@ -278,6 +284,11 @@ Command backup(Context* context, protocol::MakeBackup request) {
       summary.missing.empty() ? 0 : 1};
   if (!request.no_volumes)
     co_await warn_of_scope(context, &cluster, protocol::BackupScope::replicated, &output);
+  for (const SavedVolume& volume : summary.volumes) {
+    if (volume.apart.empty()) continue;
+    output.text += std::format("warning: {}: {}\n", volume.claim, printable(caveat_of(volume)));
+    json::ensure_array(output.json, {"inconsistent"}).emplace_back(volume.claim);
+  }
   for (const std::string& each : summary.missing) output.text += "error: it lacks " + each + "\n";
   co_return output;
 }

@@ -128,6 +128,8 @@ Task<Result<>> BackupWriter::finish(json::Value repository_index) {
                                  {"sizeBytes", volume.size_bytes},
                                  {"sha256", volume.sha256},
                                  {"error", printable(volume.error)}});
+    if (!volume.apart.empty())
+      json::set(index.back(), {"apart"}, json::Value(printable(volume.apart)));
   }
   json::Object document{{"volumes", std::move(index)}};
   if (!repository_index.is_null()) document["repository"] = std::move(repository_index);
@@ -273,9 +275,12 @@ Result<std::vector<SavedVolume>> BackupReader::check_volumes() {
     const json::Value index = TRY(members_->take(index_member).and_then(unpack_json));
     if (const json::Value* more = json::find(index, "repository")) repository_index_ = *more;
     for (const json::Value& each : json::items_of(index, "volumes")) {
-      SavedVolume volume{text_at(each, "name"), text_at(each, "claim"),
-                         json::get_int(each, "sizeBytes").value_or(0), text_at(each, "sha256"),
-                         text_at(each, "error")};
+      SavedVolume volume{text_at(each, "name"),
+                         text_at(each, "claim"),
+                         json::get_int(each, "sizeBytes").value_or(0),
+                         text_at(each, "sha256"),
+                         text_at(each, "error"),
+                         text_at(each, "apart")};
       if (volume.error.empty()) TRY(check_volume_hash(hashes[volume.name], volume));
       volumes.push_back(std::move(volume));
     }

@@ -31,9 +31,16 @@ struct SavedVolume {
   std::string name;
   std::string claim;
   std::int64_t size_bytes = 0;
-  std::string sha256;  // hex; of the path and the stored bytes of each piece
-  std::string error;   // why it could not be read; its pieces do not count then
+  std::string sha256;      // hex; of the path and the stored bytes of each piece
+  std::string error;       // why it could not be read; its pieces do not count then
+  std::string apart = {};  // why it is not of the same moment as the other claims of its pod
 };
+
+/// Why its data may not be the wanted ones. Empty if nothing says so.
+inline std::string caveat_of(const SavedVolume& volume) {
+  if (volume.apart.empty()) return "";
+  return "its data are not consistent with the other claims of its pod, because " + volume.apart;
+}
 
 struct VolumePiece {
   std::int64_t offset = 0;

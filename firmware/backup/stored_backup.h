@@ -19,6 +19,8 @@ struct StoredBackup {
   std::int64_t sequence = 0;  // counts the backups of a cluster in a repository; 0: it has none
   bool is_from_future = false;
   std::vector<std::string> inconsistent_claims = {};
+  /// Each is of one moment, but not of the same as the other claims of its pod.
+  std::vector<std::string> apart_claims = {};
 };
 
 /// From a name such as "tripod-01234567-20261231T070000Z".

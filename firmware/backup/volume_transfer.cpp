@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/admin/boards/jobs.h"
+#include "firmware/claims/volumes/room.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
 
@@ -185,40 +186,36 @@ Task<Result<std::optional<Transfer>>> start_snapshot(Context* context, const Clu
   }
 }
 
-Task<Result<>> save_volume(Context* context, const Cluster* cluster, Volume volume,
-                           BackupWriter* writer) {
-  context->begin_step("Saving " + volume.claim);
-  context->progress(std::format("{}: saving {}", volume.claim, human_size(volume.size_bytes)));
-  SavedVolume saved{.name = volume.name, .claim = volume.claim, .size_bytes = volume.size_bytes};
-  auto started = co_await start_snapshot(context, cluster, volume);
-  if (!started) {
-    saved.error = started.error().message;
-    co_return writer->end_volume(std::move(saved));
-  }
-  std::optional<Transfer>& snapshot = *started;
-  if (!snapshot) co_return Result<>{};
+Task<Result<>> save_snapshot(Context* context, Transfer* snapshot, SavedVolume saved,
+                             BackupWriter* writer) {
+  context->progress(std::format("{}: saving {}", saved.claim, human_size(snapshot->size_bytes)));
   saved.size_bytes = snapshot->size_bytes;
-  const Result<> read = co_await download_snapshot(context, &*snapshot, volume.name, writer);
+  const Result<> read = co_await download_snapshot(context, snapshot, saved.name, writer);
   if (!read) saved.error = read.error().message;
-  co_await snapshot->discard();
-  co_await snapshot->api->close();
   co_return writer->end_volume(std::move(saved));
 }
 
-Task<Result<std::string>> import_volume(Context* context, const VolumeListing* listing,
-                                        Volume volume, BackupReader* reader, SavedVolume saved) {
-  return import_from(context, listing, std::move(volume),
-                     {saved.size_bytes, [=] { return reader->seek(saved); },
-                      [=](Transfer* upload) { return upload_pieces(context, upload, reader); }});
+ImportSource import_of_file(Context* context, BackupReader* reader, const SavedVolume& saved) {
+  return {saved.size_bytes, [=] { return reader->seek(saved); },
+          [=](Transfer* upload) { return upload_pieces(context, upload, reader); }};
 }
 
 Task<Result<std::string>> import_from(Context* context, const VolumeListing* listing, Volume volume,
                                       ImportSource source) {
   const auto user_nodes = co_await find_user_nodes(context, listing->supported, volume);
-  const auto boards = rank_for_import(listing->supported, listing->volumes, volume, user_nodes);
+  auto boards = rank_for_import(listing->supported, listing->volumes, volume, user_nodes);
   if (boards.empty()) co_return refuse("no board that is ready can hold replicated volumes");
+  const std::int64_t size_bytes = std::max(source.size_bytes, volume.size_bytes);
+  std::ranges::stable_partition(
+      boards, [&](const Board& board) { return free_room_for_copies(board) >= size_bytes; });
   std::vector<std::string> refusals;
   for (const Board& board : boards) {
+    // The board itself keeps 15 % free, and knows which images it can remove for that.
+    if (const std::int64_t lacking = size_bytes - room_for_files(board);
+        lacking > 0 && board.status.disk.eviction_bytes) {
+      refusals.push_back(std::format("{} lacks {} of room", board.name, human_size(lacking)));
+      continue;
+    }
     const Result<> done = co_await import_on(context, board, volume, source);
     if (done) co_return board.name;
     if (done.error() != ErrorCode::no_space) co_return std::unexpected(done.error());

@@ -38,13 +38,12 @@ struct ImportSource {
 Task<Result<std::string>> import_from(Context* context, const VolumeListing* listing, Volume volume,
                                       ImportSource source);
 
-/// Adds a snapshot of the volume to the backup, or the reason why it cannot be read. Fails only if
-/// the backup cannot be written.
-Task<Result<>> save_volume(Context* context, const Cluster* cluster, Volume volume,
-                           BackupWriter* writer);
+/// The data in a backup file. They must all match their checksum.
+ImportSource import_of_file(Context* context, BackupReader* reader, const SavedVolume& saved);
 
-/// import_from() a backup file. All data must match their checksum.
-Task<Result<std::string>> import_volume(Context* context, const VolumeListing* listing,
-                                        Volume volume, BackupReader* reader, SavedVolume saved);
+/// Adds the snapshot to the backup, or the reason why it cannot be read. Fails only if the backup
+/// cannot be written.
+Task<Result<>> save_snapshot(Context* context, Transfer* snapshot, SavedVolume saved,
+                             BackupWriter* writer);
 
 }  // namespace tripod::operations

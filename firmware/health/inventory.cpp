@@ -83,9 +83,13 @@ Inventory inventory_of(const ClusterFacts& facts, const protocol::ClaimListing& 
   for (const BoardFacts& board : facts.boards) {
     // A command would take the name of a replaced board for that of its successor.
     if (std::ranges::count(facts.boards, board.name, &BoardFacts::name) > 1) continue;
+    const std::vector<protocol::ReplacedData>& replaced = board.status.disk.replaced;
+    for (const protocol::ReplacedData& data : replaced)
+      inventory.replaced.push_back({board.name, data.path});
     for (const protocol::ClaimDirectory& directory : board.folders.directories) {
       for (const protocol::ClaimFolder& folder : directory.folders) {
-        if (!folder.is_empty && !may_be_in_use(inventory, listing, folder))
+        if (!folder.is_empty && !may_be_in_use(inventory, listing, folder) &&
+            !std::ranges::contains(replaced, folder.path, &protocol::ReplacedData::path))
           inventory.orphans.push_back({board.name, folder.path});
       }
     }

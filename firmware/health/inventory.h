@@ -42,6 +42,7 @@ struct OrphanedFolder {
 struct Inventory {
   std::vector<InventoryEntry> entries = {};  // ordered by claim
   std::vector<OrphanedFolder> orphans = {};
+  std::vector<OrphanedFolder> replaced = {};  // by restores that can still be undone
 };
 
 Inventory inventory_of(const ClusterFacts& facts, const protocol::ClaimListing& listing,

@@ -498,7 +498,8 @@ Agent::Answer Agent::post_job(Request* request) {
                                 json::serialize(request->body)));
   if (!is_backup) claim_job_asked_at_ = world_.clock.now();
   const JobReport started = (is_backup ? backups_.job() : claim_job_).report();
-  if (json::get_string(request->body, "action") == "restore") {
+  if (const std::string_view action = json::get_string(request->body, "action");
+      action == "restore" || action == "swap" || action == "copyBack") {
     co_await log_.audit(options_.layout,
                         std::format("{}: restores the files of {}", request->user,
                                     json::get_string(request->body, "claim", "claim")));

@@ -8,7 +8,7 @@
 namespace tripod::management {
 namespace {
 
-constexpr std::size_t output_tail_bytes = 4096;
+constexpr std::size_t output_tail_bytes = 32 << 10;  // the result for a group of claims is one line
 constexpr int signal_interrupt = 2;
 
 }  // namespace

@@ -26,21 +26,18 @@ tripod_library(migration COLD
     folder/object_files.cpp
     folder/read_folder.cpp
     import/claim_data.cpp
+    import/folder_source.cpp
     import/import.cpp
-    import/readiness.cpp
     import/report.cpp
-    import/steps.cpp
     import/plan/claims.cpp
     import/plan/classes.cpp
     import/plan/manifests.cpp
     import/plan/nodes.cpp
-    import/plan/phases.cpp
     import/plan/placement.cpp
     import/plan/plan.cpp
     import/plan/selection.cpp
     import/plan/services.cpp
     import/plan/settings.cpp
-    import/plan/workloads.cpp
     objects/charts.cpp
     objects/inventory.cpp
     objects/volumes.cpp

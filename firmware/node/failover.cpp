@@ -1,6 +1,7 @@
 #include "firmware/node/failover.h"
 
 #include "firmware/kube/status.h"
+#include "firmware/kubelet/volumes/replaced_data.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::node {
@@ -66,7 +67,7 @@ Failover::Failover(const Config& config, Dependencies dependencies, os::World wo
           .pods = {std::bind_front(&kubelet::Kubelet::resync_pod, &kubelet),
                    std::bind_front(&kubelet::Kubelet::evict_pod, &kubelet),
                    [&kubelet](std::uint64_t bytes) {
-                     return kubelet.commons().images.make_room({.bytes = bytes});
+                     return kubelet::make_room_for_copy(&kubelet.commons(), bytes);
                    },
                    [&kubelet](const std::string& path) {
                      return kubelet.commons().volume_users.contains(path);

@@ -63,6 +63,7 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<move_cluster>(Topic::backups, ConsoleUse::job),
     catalog_entry<volume_list>(Topic::backups),
     catalog_entry<volume_restore>(Topic::backups, ConsoleUse::job),
+    catalog_entry<volume_undo>(Topic::backups, ConsoleUse::job),
     catalog_entry<volume_promote>(Topic::backups, ConsoleUse::job),
     catalog_entry<volume_repair>(Topic::backups, ConsoleUse::job, "before-repair.backup"),
     catalog_entry<volume_replicate>(Topic::backups, ConsoleUse::job),

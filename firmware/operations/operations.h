@@ -86,6 +86,7 @@ Command update_file_show(Context* context, protocol::ShowUpdateFile request);
 // volumes/
 Command volume_list(Context* context, protocol::ListVolumes request);
 Command volume_restore(Context* context, protocol::RestoreVolume request);
+Command volume_undo(Context* context, protocol::UndoVolume request);
 Command volume_promote(Context* context, protocol::PromoteVolume request);
 Command volume_repair(Context* context, protocol::RepairVolume request);
 

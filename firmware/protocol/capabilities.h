@@ -33,13 +33,17 @@ enum class Capability : std::uint8_t {
   job_stop,           // DELETE /v1/job
   join_in_rotation,   // it joins by its own CA file while the cluster has two CAs
   external_topology,  // the roles etcd and apiserver
+  claim_groups,       // its job saves the claims of a pod as of one moment
+  kept_modes,         // kube::keep_modes_annotation
+  pod_files,          // its kubelet serves kube::pod_files_path
+  replaced_data,      // its job downloads, swaps and sets aside in separate steps
 };
-constexpr std::array<std::string_view, 21> names_of(Capability) {
-  return {"commandLock",     "console",    "jobs",          "promotionChecks", "selftest",
-          "workers",         "alertTests", "claimFolders",  "claimHolds",      "classChanges",
-          "consoleUpdates",  "jobHistory", "leaseSettings", "localCA",         "probes",
-          "serverReports",   "trends",     "dataPosition",  "jobStop",         "joinInRotation",
-          "externalTopology"};
+constexpr std::array<std::string_view, 25> names_of(Capability) {
+  return {"commandLock",      "console",     "jobs",          "promotionChecks", "selftest",
+          "workers",          "alertTests",  "claimFolders",  "claimHolds",      "classChanges",
+          "consoleUpdates",   "jobHistory",  "leaseSettings", "localCA",         "probes",
+          "serverReports",    "trends",      "dataPosition",  "jobStop",         "joinInRotation",
+          "externalTopology", "claimGroups", "keptModes",     "podFiles",        "replacedData"};
 }
 
 }  // namespace tripod::protocol

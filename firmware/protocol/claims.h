@@ -192,6 +192,8 @@ struct ClaimBackup {
   std::string last_good = {};  // the newest backup with a good snapshot of it
   std::string folder_id = {};  // that was read last
   std::int64_t paused_ms = 0;
+  /// It is inconsistent only with the other claims of its pod, and is sound by itself.
+  bool is_apart = false;
 
   static void fields(auto& self, auto visit) {
     visit("claim", self.claim);
@@ -201,6 +203,7 @@ struct ClaimBackup {
     visit("lastGood", self.last_good);
     visit("folderID", self.folder_id, json::Empty::omitted);
     visit("pausedMilliseconds", self.paused_ms);
+    visit("apart", self.is_apart, json::Empty::omitted);
   }
 };
 constexpr std::array<std::string_view, 4> names_of(ClaimBackup::Outcome) {

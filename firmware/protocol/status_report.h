@@ -9,6 +9,7 @@
 #include "firmware/protocol/damage_report.h"
 #include "firmware/protocol/member_report.h"
 #include "firmware/protocol/release_report.h"
+#include "firmware/protocol/replaced_data.h"
 #include "firmware/protocol/server_report.h"
 #include "firmware/protocol/stall_record.h"
 
@@ -80,6 +81,7 @@ struct DiskStatus {
   std::string unflushed_usb_device = {};
   std::optional<std::uint64_t> eviction_bytes = {};  // by [kubelet] eviction-hard, if it is set
   std::vector<std::string> orphaned_copies = {};  // of replicated volumes; below the data directory
+  std::vector<ReplacedData> replaced = {};
 
   static void fields(auto& self, auto visit) {
     visit("totalBytes", self.total_bytes);
@@ -87,6 +89,7 @@ struct DiskStatus {
     visit("unflushedUSBDevice", self.unflushed_usb_device, json::Empty::omitted);
     visit("evictionBytes", self.eviction_bytes, json::Empty::omitted);
     visit("orphanedCopies", self.orphaned_copies, json::Empty::omitted);
+    visit("replacedData", self.replaced, json::Empty::omitted);
   }
 };
 

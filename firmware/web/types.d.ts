@@ -64,7 +64,7 @@ interface Board {
   uptimeSeconds?: number;
   celsius?: number;
   memory?: {totalBytes: number, availableBytes: number};
-  disk?: {totalBytes: number, freeBytes: number};
+  disk?: {totalBytes: number, freeBytes: number, replacedData?: ReplacedData[]};
   diskWrites?: DiskWrites[];
   network?: {gateway: string};
   certificates?: {name: string, notAfter: string}[];
@@ -175,6 +175,8 @@ interface Container {
 }
 
 type PodDetails = Pod & {containers: Container[], events: ClusterEvent[]};
+type ReplacedData = Record<"id" | "claim" | "time" | "expires", string> & {bytes: number};
+type PodFiles = {pod: string, path: string, imageVolume: boolean, bytes: number, more: boolean};
 type AppBackup = {state: string, time?: string};
 type BoardFailure = Record<"board" | "verdict" | "cause" | "reason" | "advice" | "claim", string>;
 
@@ -187,6 +189,7 @@ interface App {
   addresses: string[];
   pods: {name: string, board: string, ready: boolean, status: string}[];
   claims: {name: string, class: string, boards: string[], backup: AppBackup}[];
+  files?: PodFiles[];
   backup: AppBackup;
   verdict: string;
   accepted: boolean;

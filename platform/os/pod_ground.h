@@ -10,6 +10,7 @@
 
 #include "platform/base/bytes.h"
 #include "platform/base/result.h"
+#include "platform/base/time.h"
 #include "platform/os/listing.h"
 
 namespace tripod::os {
@@ -133,6 +134,16 @@ struct FolderUse {
   std::uint64_t inodes = 0;
 };
 
+/// Some of the regular files below a folder.
+struct FileSample {
+  struct File {
+    std::uint64_t bytes = 0;
+    WallTime changed{};  // its ctime
+  };
+  std::vector<File> files;
+  bool has_more = false;
+};
+
 /// Counters of a pod's network interface.
 struct PodTraffic {
   std::uint64_t received_bytes = 0;
@@ -243,6 +254,11 @@ class PodGround {
   virtual Result<DeviceFile> device_at(const std::string& path) = 0;
   /// By a folder and all below, on its file system.
   virtual FolderUse folder_use(const std::string& folder) = 0;
+  /// Looks at no more than `entries_max` entries below `path` in `root`. It follows no link, enters
+  /// no mount, and leaves out the files and folders whose name `is_skipped`.
+  virtual FileSample sample_files(const std::string& root, const std::string& path,
+                                  bool (*is_skipped)(std::string_view),
+                                  std::size_t entries_max) = 0;
   /// Of the file system that holds the path. Zeros: unknown.
   virtual DiskFacts disk(const std::string& path) = 0;
 };

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "platform/base/text.h"
+
 namespace tripod::sim {
 namespace {
 
@@ -219,6 +221,22 @@ os::FolderUse SimPodGround::folder_use(const std::string& folder) {
     ++use.inodes;
   }
   return use;
+}
+
+os::FileSample SimPodGround::sample_files(const std::string& root, const std::string& path,
+                                          bool (*is_skipped)(std::string_view),
+                                          std::size_t entries_max) {
+  enter(root);
+  os::FileSample sample;
+  const std::string prefix = root + path + "/";
+  for (auto at = machine_.files.lower_bound(prefix);
+       at != machine_.files.end() && at->first.starts_with(prefix); ++at) {
+    sample.has_more = sample.files.size() == entries_max;
+    const auto names = split(std::string_view(at->first).substr(prefix.size()), '/');
+    if (!sample.has_more && std::ranges::none_of(names, is_skipped))
+      sample.files.push_back({at->second.size()});
+  }
+  return sample;
 }
 
 os::MachineFacts SimPodGround::machine() {

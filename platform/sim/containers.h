@@ -167,6 +167,9 @@ class SimPodGround final : public os::PodGround {
   std::uint64_t memory_free_bytes() override { return machine_.memory_free_bytes; }
   Result<os::PodTraffic> traffic(const std::string&) override { return os::PodTraffic(); }
   os::FolderUse folder_use(const std::string& folder) override;
+  os::FileSample sample_files(const std::string& root, const std::string& path,
+                              bool (*is_skipped)(std::string_view),
+                              std::size_t entries_max) override;
   os::DiskFacts disk(const std::string&) override { return machine_.disk; }
 
  private:

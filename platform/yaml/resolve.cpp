@@ -40,7 +40,8 @@ std::optional<json::Value> constant(std::string_view text) {
   for (std::string_view no : {"n", "no", "false", "off"}) {
     if (is_word(text, no)) return json::Value(false);
   }
-  if (is_word(text, ".nan")) return json::Value(std::numeric_limits<double>::quiet_NaN());
+  if (is_word(text, ".nan") || text == ".NaN")
+    return json::Value(std::numeric_limits<double>::quiet_NaN());
   if (is_word(text, ".inf") || is_word(text, "+.inf")) return json::Value(infinity);
   if (is_word(text, "-.inf")) return json::Value(-infinity);
   return std::nullopt;

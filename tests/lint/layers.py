@@ -58,7 +58,7 @@ FIRMWARE = {
     "firmware/storage": PLAIN | {"firmware/kube", "firmware/etcd"},
     "firmware/kubelet/images": PLAIN,
     "firmware/network": PLAIN | {"firmware/kube", "firmware/balancer"},
-    "firmware/kubelet": PLAIN | {"firmware/kube", "firmware/network"},
+    "firmware/kubelet": PLAIN | {"firmware/kube", "firmware/network", "firmware/protocol"},
 }
 FIRMWARE["firmware/update"] = PLAIN | {"platform/boards", "firmware/kube", "firmware/apiserver"}
 FIRMWARE["firmware/apps"] = PLAIN | {"firmware/protocol", "firmware/health", "firmware/kube", "firmware/apiserver", "firmware/controllers",
@@ -97,6 +97,7 @@ DOORS = {
     ("firmware/migration", "platform/linux"): ("platform/linux/files/",),  # locks and resumed files in an export's folder
     ("firmware/network", "firmware/balancer"): ("firmware/balancer/address/contest.h",),
     ("firmware/kubelet", "firmware/network"): ("firmware/network/pod_network.h",),
+    ("firmware/kubelet", "firmware/protocol"): ("firmware/protocol/replaced_data.h",),
     ("tools/etcd-load", "firmware/etcd"): ("firmware/etcd/api/",),
     ("firmware/update", "firmware/apiserver"): ("firmware/apiserver/request/identity.h",),
     ("firmware/apiserver", "firmware/etcd"): ("firmware/etcd/client.h", "firmware/etcd/api/"),

@@ -80,6 +80,7 @@ void limit_lists(protocol::Status& status) {
   limit(status.certificates);
   limit(status.damage.incidents);
   limit(status.disk.orphaned_copies);
+  limit(status.disk.replaced);
   limit(status.faults);
   limit(status.network.addresses);
   if (status.shared_settings) limit(*status.shared_settings);

@@ -3,13 +3,14 @@
 
 #include "firmware/backup/namespaces/saved_namespace.h"
 #include "firmware/backup/restore/source.h"
+#include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/protocol/requests/backups.h"
 
 namespace tripod::operations {
 
 /// A Namespace has the backup's name here while it is being restored. A claim has the backup's time
 /// here until its data are in place, and then in `restored_annotation`.
-inline constexpr std::string_view restoring_annotation = "tripod.dev/restoring-from";
+inline constexpr std::string_view restoring_annotation = kube::restore_hold_key;
 inline constexpr std::string_view restored_annotation = "tripod.dev/restored-from";
 
 struct NamespaceBackup {

@@ -99,6 +99,7 @@ Result<> find_saved_data(PlannedClaim& claim, const ClaimFacts& facts) {
   const RepositorySource* repository = facts.backup->source.repository.get();
   if (repository == nullptr) {
     claim.image = TRY(find_saved(facts.images, claim.saved.volume));
+    if (!claim.image.apart.empty()) claim.detail = "; warning: " + caveat_of(claim.image);
     return {};
   }
   claim.saved = TRY(repository->backup.find(claim.saved.volume));
@@ -106,7 +107,12 @@ Result<> find_saved_data(PlannedClaim& claim, const ClaimFacts& facts) {
   const std::string caveat = repository->backup.caveat(claim.saved);
   if (caveat.empty()) return {};
   const std::string& name = repository->backup.name;
-  if (!facts.is_backup_named && repository->backup.best_backup_of(claim.saved) != name)
+  const RepositoryBackup& backup = repository->backup;
+  const std::string best =
+      backup.is_apart(claim.saved)
+          ? last_backup_together(backup.snapshots, backup.siblings, claim.saved)
+          : backup.best_backup_of(claim.saved);
+  if (!facts.is_backup_named && !best.empty() && best != name)
     return refuse("{}; to take {} anyway, choose it by its name", caveat, name);
   claim.detail = "; warning: " + caveat;
   return {};

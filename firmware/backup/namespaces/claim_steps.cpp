@@ -84,22 +84,24 @@ Task<Result<>> provide_replicated(NamespaceRestore* restore, PlannedClaim* claim
   if (name != std::format("pvc-{}", kube::uid_of(bound)))
     co_return refuse("the cluster has bound it to the free volume {}, whose data are left alone",
                      name);
+  CO_TRY(co_await objects::keep_reclaim_policy(restore->client(), bound, claim->saved_volume));
   listing = CO_TRY(co_await list_volumes(context, restore->cluster));
   const Volume volume = CO_TRY(find_volume(listing.volumes, name));
   CO_TRY(check_unmounted(volume));
   const RepositorySource* repository = restore->backup.source.repository.get();
-  auto importing =
-      repository != nullptr
-          ? import_claim_files(context, &listing, volume, repository, claim->saved)
-          : import_volume(context, &listing, volume, restore->backup.reader.get(), claim->image);
-  claim->target.node = CO_TRY(co_await std::move(importing));
+  const ImportSource source =
+      repository != nullptr ? import_of_files(context, volume, repository, claim->saved)
+                            : import_of_file(context, restore->backup.reader.get(), claim->image);
+  claim->target.node = CO_TRY(co_await import_from(context, &listing, volume, source));
   co_return Result<>{};
 }
 
 }  // namespace
 
-Task<Result<>> provide_claim(NamespaceRestore* restore, PlannedClaim* claim, json::Value stored) {
+Task<Result<>> provide_claim(NamespaceRestore* restore, PlannedClaim* claim) {
   CHECK(claim->object->is_wanted() && !claim->is_done);
+  const json::Value stored = CO_TRY(co_await restore->client().get(
+      resources::claims, restore->to, std::string(kube::name_of(claim->object->saved))));
   if (claim->data == ClaimData::rebound) CO_TRY(co_await bind_volume(restore, claim, stored));
   if (claim->restores(Claim::Kind::local)) CO_TRY(co_await provide_folder(restore, claim, stored));
   if (claim->restores(Claim::Kind::replicated)) CO_TRY(co_await provide_replicated(restore, claim));

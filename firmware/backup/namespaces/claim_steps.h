@@ -5,7 +5,7 @@
 
 namespace tripod::operations {
 
-/// `stored`: the PersistentVolumeClaim. One that gets data is bound when this succeeds.
-Task<Result<>> provide_claim(NamespaceRestore* restore, PlannedClaim* claim, json::Value stored);
+/// The claim exists. One that gets data is bound when this succeeds.
+Task<Result<>> provide_claim(NamespaceRestore* restore, PlannedClaim* claim);
 
 }  // namespace tripod::operations

@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "firmware/apiserver/registry/lifecycle.h"
-#include "firmware/claims/objects/create.h"
+#include "firmware/claims/objects/executor.h"
 #include "firmware/claims/objects/rename.h"
+#include "firmware/claims/objects/shared_data.h"
+#include "firmware/claims/volumes/room.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/kube/match/node_fit.h"
 #include "platform/base/human_size.h"
@@ -27,7 +29,7 @@ Result<> check_skipped(NamespaceRestore& restore, const TextList& skipped) {
     const bool is_skipped = std::ranges::any_of(skipped, [&](const std::string& each) {
       return objects::matches_label(each, labels.back());
     });
-    (is_skipped ? restore.warnings : restore.obstacles)
+    (is_skipped ? restore.plan.warnings : restore.plan.obstacles)
         .push_back(std::format("{}: it cannot be read: {}", label, why));
   }
   for (const std::string& pattern : skipped) {
@@ -61,9 +63,9 @@ Task<Result<objects::Destination>> plan_namespace_objects(NamespaceRestore* rest
       CO_TRY(co_await objects::read_destination(restore->client(), &saved));
   destination.addresses.pool =
       CO_TRY(controllers::AddressPool::parse(config->controller_manager.load_balancer_pool));
-  restore->objects = objects::plan_objects(saved, destination, skipped);
-  CHECK(objects::label_of(restore->objects.front().saved) == "Namespace/" + restore->to);
-  for (PlannedObject& object : restore->objects) {
+  restore->plan.objects = objects::plan_objects(saved, destination, skipped);
+  CHECK(objects::label_of(restore->plan.objects.front().saved) == "Namespace/" + restore->to);
+  for (PlannedObject& object : restore->plan.objects) {
     if (renamed.empty() || !object.is_wanted()) continue;
     std::ranges::move(objects::ties_to_original(object.object, restore->from),
                       std::back_inserter(object.notes));
@@ -72,6 +74,8 @@ Task<Result<objects::Destination>> plan_namespace_objects(NamespaceRestore* rest
     if (const Result<>& done = renamed[objects::label_of(object.saved)]; !done)
       object.decide(Action::refuse, done.error().message);
   }
+  restore->plan.is_copy = restore->from != restore->to;
+  if (restore->plan.is_copy) objects::stop_writers_of_shared_data(restore->plan, restore->from);
   co_return destination;
 }
 
@@ -103,7 +107,7 @@ Task<Result<>> plan_namespace_claims(NamespaceRestore* restore,
   facts.volumes = CO_TRY(co_await objects::list_all(restore->client(), resources::volumes));
   facts.classes = CO_TRY(co_await objects::list_all(restore->client(), resources::storage_classes));
   facts.pods = CO_TRY(co_await objects::list_all(restore->client(), resources::pods, restore->to));
-  for (PlannedObject& object : restore->objects) {
+  for (PlannedObject& object : restore->plan.objects) {
     if (object.stage != objects::Stage::claims) continue;
     if (const json::Value* existing = destination->find(object.saved);
         object.action == Action::omit && existing != nullptr &&
@@ -177,13 +181,12 @@ Result<> reserve_copies(const NamespaceRestore& restore, const PlannedClaim& cla
   if (boards.size() < needed)
     return refuse("it needs {} ready boards that can hold replicated volumes, and there are {}",
                   needed, boards.size());
-  std::ranges::sort(boards, std::greater(),
-                    [](const Board& board) { return board.status.disk.free_bytes; });
+  std::ranges::sort(boards, std::greater(), room_for_copies);
   for (Board& board : std::span(boards).first(needed)) {
     if (restore.backup.source.repository) TRY(restore.backup.source.repository->access_for(board));
-    if (std::cmp_less(board.status.disk.free_bytes, claim.size_bytes))
+    if (!claim.has_volume && room_for_copies(board) < claim.size_bytes)
       return refuse("too few boards have room for a copy of {}", human_size(claim.size_bytes));
-    board.status.disk.free_bytes -= static_cast<std::uint64_t>(claim.size_bytes);
+    take_room(board, claim.size_bytes);
   }
   return {};
 }
@@ -204,11 +207,17 @@ Task<Result<>> place_claims(NamespaceRestore* restore) {
       others.insert(board.name);
   }
   for (PlannedClaim& claim : restore->claims) {
-    Result<> placed;
-    if (claim.restores(Claim::Kind::local))
-      placed = co_await place_folders_of(restore, claim.saved.node, others);
-    if (claim.restores(Claim::Kind::replicated)) placed = reserve_copies(*restore, claim, holders);
+    if (!claim.restores(Claim::Kind::local)) continue;
+    const Result<> placed = co_await place_folders_of(restore, claim.saved.node, others);
     if (!placed) claim.object->decide(Action::refuse, placed.error().message);
+    if (const auto holder = std::ranges::find(holders, claim.target.node, &Board::name);
+        holder != holders.end() && !claim.has_volume)
+      take_room(*holder, claim.target.used_bytes);
+  }
+  for (PlannedClaim& claim : restore->claims) {
+    if (!claim.restores(Claim::Kind::replicated)) continue;
+    if (const Result<> placed = reserve_copies(*restore, claim, holders); !placed)
+      claim.object->decide(Action::refuse, placed.error().message);
   }
   co_return Result<>{};
 }
@@ -220,13 +229,13 @@ Task<Result<>> warn_of_referrers(NamespaceRestore* restore) {
     json::Value existing;
     if (kind) existing = CO_TRY(co_await objects::find_stored(restore->client(), *kind, &object));
     if (existing.is_null()) {
-      restore->warnings.push_back(std::format(
+      restore->plan.warnings.push_back(std::format(
           "{} referred to {} and is gone; it is outside the namespace, and is not restored",
           objects::identity_of(object), restore->from));
     } else if (restore->from != restore->to) {
-      restore->warnings.push_back(std::format("{} was made for {}, and is not changed for {}",
-                                              objects::identity_of(object), restore->from,
-                                              restore->to));
+      restore->plan.warnings.push_back(std::format("{} was made for {}, and is not changed for {}",
+                                                   objects::identity_of(object), restore->from,
+                                                   restore->to));
     }
   }
   co_return Result<>{};
@@ -243,18 +252,8 @@ Task<Result<>> plan_namespace(NamespaceRestore* restore) {
       CO_TRY(co_await plan_namespace_objects(restore, &config));
   CO_TRY(co_await plan_namespace_claims(restore, &destination, &config));
   CO_TRY(co_await place_claims(restore));
-  CO_TRY(co_await objects::try_objects(restore->session.client(), &destination, &restore->objects));
-  for (const PlannedObject& object : restore->objects) {
-    if (object.action == Action::refuse)
-      restore->obstacles.push_back(
-          std::format("{}: {}", objects::label_of(object.saved), join(object.notes, "; ")));
-  }
-  const auto quotas =
-      CO_TRY(co_await list_objects(restore->client(), resources::resource_quotas, restore->to));
-  for (const json::Value& quota : quotas)
-    std::ranges::move(
-        objects::exceeded_limits(quota, restore->objects, restore->context->world.clock.wall_now()),
-        std::back_inserter(restore->obstacles));
+  CO_TRY(co_await objects::check_plan(restore->context, restore->session, &destination,
+                                      &restore->plan, objects::NotedWarnings::of_extensions));
   co_return co_await warn_of_referrers(restore);
 }
 

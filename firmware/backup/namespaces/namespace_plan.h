@@ -3,6 +3,7 @@
 
 #include "firmware/backup/namespaces/claim_plan.h"
 #include "firmware/claims/objects/discovery.h"
+#include "firmware/claims/objects/readiness.h"
 
 namespace tripod::operations {
 
@@ -15,15 +16,16 @@ struct NamespaceRestore {
   std::string to;
   NamespaceBackup backup;
 
-  std::vector<objects::PlannedObject> objects = {};  // the Namespace is the first
-  std::vector<PlannedClaim> claims = {};             // they point into `objects`
-  std::vector<std::string> warnings = {};
-  std::vector<std::string> obstacles = {};  // with any, nothing may be changed
+  objects::ObjectPlan plan = {};          // the Namespace is its first object
+  std::vector<PlannedClaim> claims = {};  // they point into it
+  // Of the run:
+  std::vector<std::string> errors = {};
+  objects::WorkloadStates workloads = {};
 
   kube::Client client() const { return session.client(Retry::until_timeout); }
 };
 
-/// Fills in the last four fields.
+/// Fills in `plan` and `claims`.
 Task<Result<>> plan_namespace(NamespaceRestore* restore);
 
 }  // namespace tripod::operations

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/claims/volumes/room.h"
 #include "firmware/protocol/requests/apps.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
@@ -16,7 +17,7 @@ using objects::PlannedObject;
 std::string list_by_kind(const NamespaceRestore& restore, objects::Action action,
                          std::string_view heading) {
   std::map<std::string, std::vector<std::string_view>> names;
-  for (const PlannedObject& object : restore.objects) {
+  for (const PlannedObject& object : restore.plan.objects) {
     if (object.action == action)
       names[objects::kind_name(object.saved)].push_back(kube::name_of(object.saved));
   }
@@ -27,13 +28,13 @@ std::string list_by_kind(const NamespaceRestore& restore, objects::Action action
 
 TextList list_notes(const NamespaceRestore& restore) {
   TextList lines;
-  for (const PlannedObject& object : restore.objects) {
+  for (const PlannedObject& object : restore.plan.objects) {
     if (object.action == objects::Action::derive || object.notes.empty()) continue;
     lines.push_back(printable(std::format(
         "{}{}: {}", objects::label_of(object.saved),
         object.action == objects::Action::omit ? " is left out" : "", join(object.notes, "; "))));
   }
-  for (const std::string& warning : restore.warnings)
+  for (const std::string& warning : restore.plan.warnings)
     lines.push_back("warning: " + printable(warning));
   return lines;
 }
@@ -67,13 +68,26 @@ std::string_view outcome_of_object(const PlannedObject& object) {
   return object.action == objects::Action::derive ? "derived" : "omitted";
 }
 
+bool is_running(const NamespaceRestore& restore) {
+  return std::ranges::all_of(restore.workloads, &objects::WorkloadState::is_ready);
+}
+
+std::string summarize_workloads(const NamespaceRestore& restore) {
+  if (restore.workloads.empty()) return "";
+  return std::format("{}{}Workloads that were ready in the backup: {} of {} ready.\n",
+                     objects::list_unready(restore.workloads),
+                     is_running(restore) ? "" : "error: the application does not run. ",
+                     std::ranges::count_if(restore.workloads, &objects::WorkloadState::is_ready),
+                     restore.workloads.size());
+}
+
 std::string summarize_restore(const NamespaceRestore& restore, const Result<>& done) {
   if (!done)
     return std::format(
         "error: {}\nThe namespace {} is only partly there. To go on, restore it again. You can "
         "leave objects out.\n",
         done.error().message, restore.to);
-  const auto restored = std::ranges::count_if(restore.objects, &PlannedObject::is_finished);
+  const auto restored = std::ranges::count_if(restore.plan.objects, &PlannedObject::is_finished);
   if (restored == 0)
     return std::format(
         "The namespace {} lacks nothing that the backup of {} can give it.{}\n", restore.to,
@@ -96,9 +110,9 @@ Remedy restore_by_itself(const NamespaceRestore& restore, const PlannedClaim& cl
 std::vector<Remedy> next_steps(const NamespaceRestore& restore, const Result<>& done) {
   if (!done) return details_of(done.error()).remedies;
   std::vector<Remedy> remedies;
-  if (std::ranges::any_of(restore.objects, &PlannedObject::is_finished))
+  if (!is_running(restore))
     remedies.push_back(remedy::ready_to_run(protocol::ShowApps{}, "show the applications")
-                           .after("to watch its pods start"));
+                           .after("to see whether its pods start later"));
   for (const PlannedClaim& claim : restore.claims) {
     if (claim.has_unused_data) remedies.push_back(restore_by_itself(restore, claim));
   }
@@ -120,6 +134,14 @@ Plan describe_namespace_plan(const NamespaceRestore& restore) {
     text += claim_line(claim, describe_claim_data(claim));
     if (const std::optional<Loss> loss = loss_of(claim)) plan.losses.push_back(*loss);
   }
+  for (const Board& board : restore.cluster->boards) {
+    std::int64_t bytes = 0;
+    for (const PlannedClaim& claim : restore.claims) {
+      if (claim.restores(Claim::Kind::local) && claim.target.node == board.name)
+        bytes += claim.target.used_bytes;
+    }
+    plan.add(plan_giving_way(board, bytes));
+  }
   plan.action = printable(trim(text));
   return plan;
 }
@@ -139,7 +161,7 @@ Output report_namespace_restore(const NamespaceRestore& restore, const Result<>&
         {"message", message}});
   }
   json::Array items;
-  for (const PlannedObject& object : restore.objects) {
+  for (const PlannedObject& object : restore.plan.objects) {
     items.push_back(json::Object{{"kind", objects::kind_name(object.saved)},
                                  {"name", kube::name_of(object.saved)},
                                  {"outcome", outcome_of_object(object)},
@@ -148,10 +170,14 @@ Output report_namespace_restore(const NamespaceRestore& restore, const Result<>&
   json::Object result{
       {"namespace", restore.to},       {"backup", restore.backup.source.label},
       {"time", restore.backup.time},   {"objects", std::move(items)},
-      {"volumes", std::move(volumes)}, {"warnings", json::write_fields(restore.warnings)}};
+      {"volumes", std::move(volumes)}, {"warnings", json::write_fields(restore.plan.warnings)}};
   for (const std::string& note : list_notes(restore)) text += note + "\n";
-  if (!done) result["error"] = done.error().message;
-  return {printable(text + summarize_restore(restore, done)), std::move(result), done ? 0 : 1,
+  for (const std::string& error : restore.errors) text += std::format("error: {}\n", error);
+  result["workloads"] = objects::workload_rows(restore.workloads);
+  if (!done)
+    result["error"] = restore.errors.empty() ? done.error().message : join(restore.errors, "; ");
+  text += summarize_restore(restore, done) + summarize_workloads(restore);
+  return {printable(text), std::move(result), done && is_running(restore) ? 0 : 1,
           next_steps(restore, done)};
 }
 

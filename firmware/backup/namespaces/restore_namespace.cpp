@@ -6,7 +6,7 @@
 #include "firmware/backup/commands.h"
 #include "firmware/backup/namespaces/claim_steps.h"
 #include "firmware/backup/namespaces/report.h"
-#include "firmware/claims/objects/create.h"
+#include "firmware/claims/objects/executor.h"
 #include "firmware/kube/values/syntax.h"
 #include "platform/base/text.h"
 
@@ -35,56 +35,52 @@ Task<Result<json::Value>> find_settled_namespace(Context* context, kube::Client 
 /// An empty `backup` removes the annotation.
 Task<Result<>> mark_namespace(NamespaceRestore* restore, std::string backup) {
   CO_TRY(co_await objects::modify_planned(
-      restore->client(), &restore->objects.front(), [&](json::Value& object) {
+      restore->client(), &restore->plan.objects.front(), [&](json::Value& object) {
         json::erase(object, {"metadata", "annotations", restoring_annotation});
         if (!backup.empty()) kube::set_annotation(object, restoring_annotation, backup);
       }));
   co_return Result<>{};
 }
 
-Task<Result<>> create_with_data(NamespaceRestore* restore, PlannedObject* object) {
-  json::Value stored = CO_TRY(co_await objects::create_object(restore->client(), object));
-  const auto claim = std::ranges::find(restore->claims, object, &PlannedClaim::object);
-  if (claim == restore->claims.end()) co_return Result<>{};
-  if (!object->is_wanted())
-    co_return refuse("something else has created it meanwhile, so it has not got its data");
-  CO_TRY(co_await renew_lock(restore->context));
-  co_return co_await provide_claim(restore, &*claim, std::move(stored));
-}
+class BackupObjects final : public objects::ObjectSource {
+ public:
+  explicit BackupObjects(NamespaceRestore* restore) : restore_(restore) {}
 
-/// Stops at the first failure, so that no pod starts without its data or its policies.
-Task<Result<>> carry_out_plan(NamespaceRestore* restore) {
-  CHECK(restore->obstacles.empty());
-  CHECK(std::ranges::is_sorted(restore->objects, {}, &PlannedObject::stage));
-  const std::string& backup = restore->backup.source.label;
-  if (PlannedObject& name_space = restore->objects.front();
-      name_space.action == objects::Action::create) {
-    kube::set_annotation(name_space.object, restoring_annotation, backup);
-  } else {
-    CO_TRY(co_await mark_namespace(restore, backup));
+  Task<Result<>> prepare() override {
+    return mark_namespace(restore_, restore_->backup.source.label);
   }
-  restore->context->begin_step("Restoring the objects and their data");
-  std::size_t passed = 0;
-  for (PlannedObject& object : restore->objects) {
-    restore->context->console.advance_step(passed++, restore->objects.size(), ProgressUnit::items);
-    if (!object.is_wanted()) continue;
-    const Result<> created = co_await create_with_data(restore, &object);
-    if (!created) co_return wrap(objects::label_of(object.saved), created.error());
-  }
-  restore->context->begin_step("Completing the objects");
-  objects::ServedKinds kinds(restore->client());
-  for (PlannedObject& object : restore->objects) {
-    if (!object.is_wanted()) continue;
-    const Result<> finished = co_await objects::finish_object(restore->client(), &kinds, &object);
-    // A short Job may be over and cleaned up by now. Another run would start it once more.
-    if (!finished && finished.error() == ErrorCode::not_found &&
-        objects::kind_name(object.saved) == "Job.batch") {
-      object.decide(objects::Action::omit, "it was created, and has been deleted since");
-      continue;
+
+  Task<Result<>> fill_claims() override {
+    for (PlannedClaim& claim : restore_->claims) {
+      if (!claim.object->is_wanted()) continue;
+      CO_TRY(co_await renew_lock(restore_->context));
+      const Result<> provided = co_await provide_claim(restore_, &claim);
+      if (!provided) co_return wrap(objects::label_of(claim.object->saved), provided.error());
     }
-    if (!finished) co_return wrap(objects::label_of(object.saved), finished.error());
+    restore_->context->begin_step("Creating the workloads");
+    co_return Result<>{};
   }
-  co_return Result<>{};
+
+  std::unexpected<Error> explain_refusals(
+      const std::vector<const PlannedObject*>& refused) const override {
+    std::vector<std::string> names;
+    for (const PlannedObject* object : refused) names.push_back(objects::label_of(object->saved));
+    return refuse({.field = "skip"}, "the cluster refuses {}", join(names, ", "));
+  }
+
+ private:
+  NamespaceRestore* restore_;
+};
+
+Task<Result<>> carry_out_plan(NamespaceRestore* restore) {
+  if (PlannedObject& name_space = restore->plan.objects.front(); name_space.is_wanted())
+    kube::set_annotation(name_space.object, restoring_annotation, restore->backup.source.label);
+  restore->context->begin_step("Restoring the objects and their data");
+  BackupObjects source(restore);
+  CO_TRY(co_await objects::execute_plan(restore->context, restore->client(), &restore->plan,
+                                        &source, &restore->errors));
+  if (restore->errors.empty()) co_return Result<>{};
+  co_return refuse("not all objects could be created");
 }
 
 Command plan_and_restore(Context* context, Cluster* cluster, const protocol::Restore* request) {
@@ -98,15 +94,15 @@ Command plan_and_restore(Context* context, Cluster* cluster, const protocol::Res
   NamespaceRestore restore{context, cluster, session, request, from, to, std::move(backup)};
   context->begin_step("Checking what can be restored");
   CO_TRY(co_await plan_namespace(&restore));
-  if (!restore.obstacles.empty())
+  if (const auto obstacles = restore.plan.all_obstacles(objects::label_of); !obstacles.empty())
     co_return refuse({.field = "skip"},
                      "nothing was changed, because these objects cannot be restored; leave them "
                      "out, by KIND or KIND/NAME, to restore the rest:\n  {}",
-                     printable(join(restore.obstacles, "\n  ")));
+                     printable(join(obstacles, "\n  ")));
   const Plan plan = describe_namespace_plan(restore);
   if (request->dry_run) co_return dry_run_output(plan);
   Result<> done;
-  if (std::ranges::any_of(restore.objects, &PlannedObject::is_wanted)) {
+  if (std::ranges::any_of(restore.plan.objects, &PlannedObject::is_wanted)) {
     CO_TRY(co_await context->confirm(plan));
     CO_TRY(co_await renew_lock(context));
     context->begin_work(
@@ -119,6 +115,13 @@ Command plan_and_restore(Context* context, Cluster* cluster, const protocol::Res
   if (!done && (co_await async::current_scope()).cancelled())
     co_return std::unexpected(done.error());
   context->end_work("namespace");
+  if (done) {
+    // A workload may need a setting that the owner gives it during the wait.
+    co_await release_lock(context);
+    context->begin_step("Waiting for the applications");
+    CO_TRY(co_await objects::await_workloads(context, restore.client(), &restore.plan,
+                                             &restore.workloads));
+  }
   co_return report_namespace_restore(restore, done);
 }
 
@@ -143,7 +146,7 @@ Command restore_namespace(Context* context, protocol::Restore request) {
         "expected the name of a backup");
   protocol::CommonOptions& options = context->options;
   if (options.dir && !options.kubeconfig) options.kubeconfig = *options.dir + "/admin.conf";
-  context->console.expect_steps(request.dry_run ? 2 : 4);
+  context->console.expect_steps(request.dry_run ? 2 : 5);
   context->begin_step("Reading the backup");
   // Scheduled backups wait for the lock, too.
   auto finding = request.dry_run ? find_cluster(context) : lock_cluster(context);

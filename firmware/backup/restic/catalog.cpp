@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::string_view claim_count_tag = "claims=";
 constexpr std::string_view volume_tag = "volume=";
+constexpr std::string_view apart_tag = "apart=";
 constexpr std::string_view sequence_tag = "sequence=";
 
 /// An application that has lost its files soon writes a few new ones.
@@ -53,6 +54,8 @@ std::vector<std::string> state_snapshot_flags(std::size_t claims, const StoredBa
                                  std::format("--tag={}{}", claim_count_tag, claims),
                                  std::format("--tag={}{}", sequence_tag, backup.sequence)};
   if (!backup.is_complete) flags.emplace_back("--tag=incomplete");
+  for (const std::string& claim : backup.apart_claims)
+    flags.push_back(std::format("--tag={}{}", apart_tag, claim));
   return flags;
 }
 
@@ -86,6 +89,8 @@ Result<RepositorySnapshots> parse_snapshots(std::string_view printed) {
       if (tag.starts_with(volume_tag)) snapshot.volume = tag.substr(volume_tag.size());
       if (tag.starts_with(namespace_tag))
         snapshot.namespaces.emplace_back(tag.substr(namespace_tag.size()));
+      if (tag.starts_with(apart_tag))
+        snapshot.apart_claims.emplace_back(tag.substr(apart_tag.size()));
       if (tag.starts_with(sequence_tag))
         snapshot.sequence = to_number<std::int64_t>(tag.substr(sequence_tag.size())).value_or(0);
       if (tag.starts_with(claim_count_tag))
@@ -120,6 +125,7 @@ std::vector<StoredBackup> backups_in(const RepositorySnapshots& snapshots, WallT
     StoredBackup backup = parse_backup_name(state.backup).value();
     backup.is_complete = !state.is_incomplete;
     backup.sequence = state.sequence;
+    backup.apart_claims = state.apart_claims;
     std::set<std::string_view> paths;
     for (const RepositorySnapshot& part : snapshots) {
       if (part.backup != state.backup) continue;
@@ -128,6 +134,10 @@ std::vector<StoredBackup> backups_in(const RepositorySnapshots& snapshots, WallT
           part.quality == SnapshotQuality::inconsistent && part.path.starts_with(root))
         backup.inconsistent_claims.push_back(part.path.substr(root.size()));
       if (part.is_repaired) backup.is_complete = false;
+    }
+    for (const std::string& claim : state.apart_claims) {
+      if (!std::ranges::contains(backup.inconsistent_claims, claim))
+        backup.inconsistent_claims.push_back(claim);
     }
     if (paths.size() <= state.claims) backup.is_complete = false;
     backups.push_back(std::move(backup));
@@ -185,6 +195,19 @@ std::optional<RepositorySnapshot> best_snapshot(const RepositorySnapshots& snaps
   const bool is_reinstalled =
       compared != by_name.end() && compared->quality == SnapshotQuality::shrunk;
   return is_reinstalled && !claim.may_be_empty ? best_of(by_name) : best;
+}
+
+std::string last_backup_together(const RepositorySnapshots& snapshots,
+                                 const std::vector<StoredBackup>& backups,
+                                 const protocol::Claim& claim) {
+  for (const RepositorySnapshot& each :
+       history_of(snapshots, backups, claim.snapshot_path(), claim.volume)) {
+    const StoredBackup& backup = *std::ranges::find(backups, each.backup, &StoredBackup::name);
+    if (each.quality == SnapshotQuality::good &&
+        !std::ranges::contains(backup.apart_claims, claim.claim))
+      return each.backup;
+  }
+  return "";
 }
 
 std::optional<RepositorySnapshot> largest_of_other_volumes(const RepositorySnapshots& snapshots,

@@ -31,6 +31,7 @@ struct RepositorySnapshot {
   SnapshotQuality quality = SnapshotQuality::good;
   // Of a state snapshot. Release 0.3.0 has recorded none.
   std::vector<std::string> namespaces = {};
+  std::vector<std::string> apart_claims = {};  // as in StoredBackup
 };
 using RepositorySnapshots = std::vector<RepositorySnapshot>;
 
@@ -66,6 +67,11 @@ std::optional<RepositorySnapshot> best_of(const RepositorySnapshots& history);
 std::optional<RepositorySnapshot> best_snapshot(const RepositorySnapshots& snapshots,
                                                 const std::vector<StoredBackup>& backups,
                                                 const protocol::Claim& claim);
+/// The newest of those backups that has a good snapshot of the claim, of the same moment as the
+/// other claims of its pod. Empty if there is none.
+std::string last_backup_together(const RepositorySnapshots& snapshots,
+                                 const std::vector<StoredBackup>& backups,
+                                 const protocol::Claim& claim);
 /// Of the best snapshots that other volumes have at that path, the one with the most data.
 std::optional<RepositorySnapshot> largest_of_other_volumes(const RepositorySnapshots& snapshots,
                                                            const std::vector<StoredBackup>& backups,

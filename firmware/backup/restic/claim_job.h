@@ -5,20 +5,33 @@
 #include "firmware/admin/boards/board.h"
 #include "firmware/backup/restic/claims.h"
 #include "firmware/backup/restic/restic.h"
+#include "firmware/kubelet/volumes/node_disks.h"
 #include "platform/boards/replication/layout.h"
 
 namespace tripod::operations {
 
 struct ClaimRequest {
-  /// `flush` precedes the snapshot of a replicated volume. `discard` removes what a stopped restore
-  /// has downloaded.
-  enum class Action : std::uint8_t { unknown, flush, save, restore, discard };
-
+  enum class Action : std::uint8_t {
+    unknown,
+    flush,  // precedes the snapshot of a replicated volume
+    save,
+    restore,  // of a local claim: `download` and `swap` in one
+    discard,  // removes `replaced`, or else what a restore has downloaded
+    // With Capability::claim_groups:
+    snapshot,  // takes the open snapshots of replicated volumes again, as of one moment
+    // With Capability::replaced_data:
+    download,  // into a folder beside that of a local claim
+    swap,      // gives a local claim `replaced`, or else its download, and sets its files aside
+    keep,  // sets the attached copy of a replicated volume aside, just before an import's commit
+    copy_back,  // fills the open import of a replicated volume from `replaced`
+  };
   Action action = Action::unknown;
   Claim claim = {};
   RepositoryAccess repository = {};
-  std::string backup = {};  // its name
+  std::string backup = {};         // its name
+  std::vector<Claim> others = {};  // to save as of the same moment
   // To restore:
+  std::string replaced = {};  // the id of data that were set aside
   std::string snapshot = {};  // empty: the volume gets no files
   Claim saved = {};
   std::int64_t saved_size_bytes = 0;  // of its files, with their holes
@@ -30,6 +43,8 @@ struct ClaimRequest {
     visit("claim", self.claim);
     visit("repository", self.repository);
     visit("backup", self.backup);
+    visit("others", self.others, json::Empty::omitted);
+    visit("replaced", self.replaced, json::Empty::omitted);
     visit("snapshot", self.snapshot);
     visit("saved", self.saved);
     visit("savedSizeBytes", self.saved_size_bytes);
@@ -37,17 +52,21 @@ struct ClaimRequest {
     visit("replaces", self.replaces);
   }
 };
-constexpr std::array<std::string_view, 5> names_of(ClaimRequest::Action) {
-  return {"unknown", "flush", "save", "restore", "discard"};
+constexpr std::array<std::string_view, 10> names_of(ClaimRequest::Action) {
+  return {"unknown",  "flush",    "save", "restore", "discard",
+          "snapshot", "download", "swap", "keep",    "copyBack"};
 }
 
-struct ClaimResult {
+/// Of one claim.
+struct ClaimJobOutcome {
   std::int64_t used_bytes = 0;
   bool is_kept = false;
   std::string error = {};
   std::string inconsistency = {};  // why the snapshot is not of one moment
   std::int64_t paused_ms = 0;      // the longest time for which its containers were frozen
   protocol::FolderVersion folder = {};
+  std::string apart = {};     // why it is not of the same moment as the other claims of its pod
+  std::string replaced = {};  // the id of the data that were set aside
 
   static void fields(auto& self, auto visit) {
     visit("usedBytes", self.used_bytes);
@@ -56,6 +75,17 @@ struct ClaimResult {
     visit("inconsistency", self.inconsistency);
     visit("pausedMilliseconds", self.paused_ms);
     visit("folder", self.folder);
+    visit("apart", self.apart, json::Empty::omitted);
+    visit("replaced", self.replaced, json::Empty::omitted);
+  }
+};
+
+struct ClaimResult : ClaimJobOutcome {
+  std::vector<ClaimJobOutcome> others = {};  // as in the request
+
+  static void fields(auto& self, auto visit) {
+    ClaimJobOutcome::fields(self, visit);
+    visit("others", self.others, json::Empty::omitted);
   }
 };
 
@@ -65,14 +95,18 @@ struct ClaimJob {
   ClaimRequest request;
 
   bool is_local() const { return request.claim.kind == Claim::Kind::local; }
-  boards::replication::Layout layout() const;
+  boards::replication::Layout layout() const { return layout_of(request.claim); }
+  boards::replication::Layout layout_of(const Claim& claim) const;
+  /// `ground` outlives them.
+  kubelet::NodeDisks disks(os::PodGround& ground) const;
+  std::string new_id() const;
 };
 
 /// For a job on a board, of which only the last line is shown: with the remedies in the message.
 Error in_one_line(const Error& error);
 
-/// Where the job mounts a replicated volume. No namespace has such a name.
-std::string volume_mount_point();
+/// Where the job mounts a claim's volume. No namespace has such a name.
+std::string volume_mount_point(const Claim& claim);
 
 /// Has `board` run the job, and shows its progress.
 Task<Result<ClaimResult>> run_claim_job(Context* context, Board board, ClaimRequest request);

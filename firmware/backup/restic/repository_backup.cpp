@@ -78,6 +78,11 @@ std::string RepositoryBackup::best_backup_of(const Claim& claim) const {
   return best ? best->backup : "";
 }
 
+bool RepositoryBackup::is_apart(const Claim& saved) const {
+  const auto own = std::ranges::find(siblings, name, &StoredBackup::name);
+  return own != siblings.end() && std::ranges::contains(own->apart_claims, saved.claim);
+}
+
 std::string RepositoryBackup::caveat(const Claim& saved) const {
   const RepositorySnapshots history =
       history_of(snapshots, siblings, saved.snapshot_path(), saved.volume);
@@ -94,7 +99,11 @@ std::string RepositoryBackup::caveat(const Claim& saved) const {
   if (files->quality == SnapshotQuality::inconsistent)
     return "its snapshot is not consistent, because its files changed while they were read" +
            better;
-  return better.empty() ? "" : "its snapshot is empty or nearly so" + better;
+  if (!better.empty()) return "its snapshot is empty or nearly so" + better;
+  if (!is_apart(saved)) return "";
+  const std::string together = last_backup_together(snapshots, siblings, saved);
+  return "its snapshot is not consistent with those of the other claims of its pod" +
+         (together.empty() ? "" : "; they are of one moment in " + together);
 }
 
 std::string RepositoryBackup::snapshot_of(const Claim& saved) const {

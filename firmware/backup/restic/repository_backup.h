@@ -33,6 +33,8 @@ struct RepositoryBackup {
   Result<Claim> find(std::string_view wanted) const;
   /// The name of the backup that has the best snapshot of that claim; empty if none has any.
   std::string best_backup_of(const Claim& claim) const;
+  /// Whether it is not of the same moment as the other claims of its pod.
+  bool is_apart(const Claim& saved) const;
   /// Why the files that find() has found may not be the wanted ones. Empty if nothing says so.
   std::string caveat(const Claim& saved) const;
   /// Its id; empty for a claim that is excluded.

@@ -6,6 +6,7 @@
 #include "firmware/admin/boards/jobs.h"
 #include "firmware/backup/backup.h"
 #include "firmware/backup/restic/claim_job.h"
+#include "firmware/backup/restic/group_save.h"
 #include "firmware/backup/restic/repository_backup.h"
 #include "firmware/backup/restic/retention.h"
 #include "firmware/backup/restic/verify.h"
@@ -35,7 +36,7 @@ struct RepositoryJob {
   std::string last_name = {};  // of the backup before it
   RepositoryIndex index = {};
   std::vector<std::string> warnings = {};
-  std::map<std::string, ClaimResult> results = {};  // by volume
+  SaveOutcomes results = {};
   std::vector<std::string> namespace_flags = {};
 };
 
@@ -89,40 +90,6 @@ Task<Result<>> open_repository(RepositoryJob* job, MissingRepository missing) {
   co_return Result<>{};
 }
 
-/// Without a value, the volume was deleted meanwhile.
-Task<Result<std::optional<ClaimResult>>> save_replicated_claim(const RepositoryJob* job,
-                                                               ClaimRequest request) {
-  Context* context = job->context;
-  const VolumeListing listing = CO_TRY(co_await list_volumes(context, job->cluster));
-  const Volume volume = CO_TRY(find_volume(listing.volumes, request.claim.volume));
-  if (const auto primary = job->cluster->find(volume.primary()); primary && volume.mounted)
-    CO_TRY(co_await run_claim_job(context, *primary, {ClaimRequest::Action::flush, request.claim}));
-  const std::optional<Transfer> snapshot =
-      CO_TRY(co_await start_snapshot(context, job->cluster, volume));
-  if (!snapshot) co_return std::nullopt;
-  Result<ClaimResult> saved = co_await with_keepalive(
-      context, [&] { return snapshot->touch(false); },
-      run_claim_job(context, snapshot->board, std::move(request)));
-  // A snapshot that has run out of space or has been dropped gives errors from then on.
-  if (const Result<> intact = co_await snapshot->touch(false); !intact)
-    saved = wrap("its snapshot has not lasted", intact.error());
-  co_await snapshot->discard();
-  co_await snapshot->api->close();
-  co_return CO_TRY(saved);
-}
-
-Task<Result<std::optional<ClaimResult>>> save_claim(const RepositoryJob* job, Claim claim) {
-  job->context->progress(claim.claim + ": saving its files");
-  ClaimRequest request{ClaimRequest::Action::save, claim, job->access, job->backup.name};
-  if (claim.kind == Claim::Kind::replicated)
-    co_return co_await save_replicated_claim(job, std::move(request));
-  const auto known = std::ranges::find(job->cluster->boards, claim.node, &Board::name);
-  if (known == job->cluster->boards.end())
-    co_return refuse("its node {} is no board of the cluster", claim.node);
-  const Board board = CO_TRY(job->cluster->find(claim.node));
-  co_return CO_TRY(co_await run_claim_job(job->context, board, std::move(request)));
-}
-
 /// Fills in the claims of the index. Returns the record with what the backup does not have.
 /// `earlier`: the claims before the cluster's state was read.
 Task<Result<protocol::BackupRecord>> save_claims(RepositoryJob* job, ClaimListing earlier) {
@@ -130,6 +97,7 @@ Task<Result<protocol::BackupRecord>> save_claims(RepositoryJob* job, ClaimListin
   if (!job->settings.volumes) co_return made;
   ClaimListing listing = CO_TRY(co_await list_claims(job->context, job->cluster));
   std::vector<std::string> unsupported;
+  std::vector<Claim> wanted;
   for (Claim& claim : listing.claims) {
     if (claim.kind == Claim::Kind::other) {
       if (!claim.is_excluded) unsupported.push_back(claim.claim);
@@ -139,15 +107,25 @@ Task<Result<protocol::BackupRecord>> save_claims(RepositoryJob* job, ClaimListin
     if (!claim.is_excluded && before != earlier.claims.end() && before->kind != claim.kind) {
       claim.error = "it has changed its class during this backup";  // the state may have either
     } else if (!claim.is_excluded) {
-      const auto saved = co_await save_claim(job, claim);
-      if (saved && !*saved) continue;
-      const ClaimResult result = saved ? **saved : ClaimResult{.error = saved.error().message};
-      claim.used_bytes = result.used_bytes;
-      claim.error = result.error;
-      claim.folder = result.folder;
-      job->results[claim.volume] = result;
+      wanted.push_back(claim);
     }
     job->index.claims.push_back(std::move(claim));
+  }
+  job->results = co_await save_claim_groups(job->context, job->cluster, std::move(wanted),
+                                            {.action = ClaimRequest::Action::save,
+                                             .repository = job->access,
+                                             .backup = job->backup.name});
+  std::erase_if(job->index.claims, [&](const Claim& claim) {
+    return !claim.is_excluded && claim.error.empty() && !job->results.contains(claim.volume);
+  });
+  for (Claim& claim : job->index.claims) {
+    const auto result = job->results.find(claim.volume);
+    if (result == job->results.end()) continue;
+    claim.error = result->second.error;
+    if (!claim.error.empty()) continue;
+    claim.used_bytes = result->second.used_bytes;
+    claim.folder = result->second.folder;
+    if (!result->second.apart.empty()) job->backup.apart_claims.push_back(claim.claim);
   }
   // Files may have gone with their claim.
   if (const auto now = co_await list_claims(job->context, job->cluster)) {
@@ -221,7 +199,7 @@ std::vector<protocol::ClaimBackup> assess_claims(RepositoryJob& job,
         earlier && earlier->prefix != job.backup.prefix)
       backups.push_back(*earlier);
     const auto best = best_snapshot(snapshots, backups, claim);
-    const ClaimResult& result = job.results[claim.volume];
+    const ClaimJobOutcome& result = job.results[claim.volume];
     protocol::ClaimBackup saved{.claim = claim.claim,
                                 .volume = claim.volume,
                                 .folder_id = claim.folder.id,
@@ -240,6 +218,12 @@ std::vector<protocol::ClaimBackup> assess_claims(RepositoryJob& job,
     if (best && best->quality != SnapshotQuality::inconsistent &&
         (saved.outcome == Outcome::emptied || best->volume.empty() || best->volume == claim.volume))
       saved.last_good = best->backup;
+    if (saved.outcome == Outcome::saved && !result.apart.empty()) {
+      saved.outcome = Outcome::inconsistent;
+      saved.is_apart = true;
+      saved.detail = printable(result.apart);
+      saved.last_good = last_backup_together(snapshots, own, claim);
+    }
     // It is saved, but only its owner can say that these are the right files.
     if (entry.is_foreign) {
       saved.folder_id = entry.backup->folder_id;

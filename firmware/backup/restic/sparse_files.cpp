@@ -9,8 +9,7 @@ namespace {
 
 /// Each file costs one start of restic, which is not worth it for less.
 constexpr std::int64_t hole_bytes_min = 256 << 10;
-/// After this many files without holes, the search goes on only if the rest would not fit.
-constexpr int dense_files_max = 20;
+constexpr Duration hole_progress_period = std::chrono::seconds(10);
 constexpr std::int64_t sparse_progress_bytes = 64 << 20;
 
 /// Reads the lines of `restic ls --json`.
@@ -68,28 +67,41 @@ Task<Result<std::uint64_t>> write_sparse_file(const ClaimJob* job, const Restic*
 
 }  // namespace
 
-Task<Result<>> write_sparse_files(const ClaimJob* job, const Restic* restic, std::string folder) {
+Task<Result<>> write_sparse_files(const ClaimJob* job, const Restic* restic, std::string folder,
+                                  std::int64_t room_bytes) {
   const ClaimRequest& request = job->request;
-  if (request.saved_size_bytes - request.saved.used_bytes < hole_bytes_min) co_return Result<>{};
+  // The files take at most their sizes, and what else they took for folders and partial blocks.
+  if (request.saved_size_bytes - request.saved.used_bytes < hole_bytes_min ||
+      request.saved_size_bytes + request.saved.used_bytes <= room_bytes)
+    co_return Result<>{};
   LargeFiles files{request.saved.snapshot_path()};
   CO_TRY(co_await restic->stream({"ls", "--json", request.snapshot},
                                  [&](BytesView data) { files.add_output(data); }));
   CO_TRY(boards::make_folders(folder, 0700));
-  const os::DiskFacts disk = boards::PodGround().disk(folder);
   std::int64_t needed = files.dense_bytes;
-  int dense_files = 0;
   for (const auto& [size, path] : files.by_size) {
-    const bool fits = static_cast<std::uint64_t>(needed) + disk.total_bytes / 5 <= disk.free_bytes;
-    if (needed - request.saved.used_bytes < hole_bytes_min ||
-        (fits && dense_files >= dense_files_max))
-      break;
-    const std::int64_t holes =
-        size -
-        static_cast<std::int64_t>(CO_TRY(co_await write_sparse_file(job, restic, folder, path)));
-    if (holes > 0) needed -= holes;
-    if (holes <= 0) ++dense_files;
+    if (needed - request.saved.used_bytes < hole_bytes_min || needed <= room_bytes / 10 * 9) break;
+    const std::uint64_t used = CO_TRY(co_await write_sparse_file(job, restic, folder, path));
+    needed -= std::max<std::int64_t>(size - static_cast<std::int64_t>(used), 0);
   }
   co_return Result<>{};
+}
+
+Result<> restore_holes(const ClaimJob& job, const std::string& folder) {
+  const std::int64_t saved_bytes = job.request.saved.used_bytes;
+  if (job.request.saved_size_bytes - saved_bytes < hole_bytes_min) return {};
+  // Another file system counts differently, which is not worth reading all files for.
+  const std::int64_t excess_bytes =
+      static_cast<std::int64_t>(boards::PodGround().folder_use(folder).bytes) - saved_bytes -
+      saved_bytes / 100;
+  if (excess_bytes <= 0) return {};
+  os::Clock& clock = job.context->world.clock;
+  MonotonicTime shown = clock.now();
+  return boards::dig_holes(folder, excess_bytes, [&] {
+    if (clock.now() - shown < hole_progress_period) return;
+    shown = clock.now();
+    job.context->progress(job.request.claim.claim + ": making the holes of sparse files");
+  });
 }
 
 }  // namespace tripod::operations

@@ -6,8 +6,13 @@
 
 namespace tripod::operations {
 
-/// If the saved files are larger than the room that they took, writes the largest ones below
-/// `folder`, with all their holes. `restic restore` then only checks them, and adds their metadata.
-Task<Result<>> write_sparse_files(const ClaimJob* job, const Restic* restic, std::string folder);
+/// If the saved files would not fit into `room_bytes` without their holes, writes the largest ones
+/// below `folder`, with all their holes. `restic restore` then only checks them, and adds their
+/// metadata. Each costs a start of restic.
+Task<Result<>> write_sparse_files(const ClaimJob* job, const Restic* restic, std::string folder,
+                                  std::int64_t room_bytes);
+
+/// Makes the holes that `restic restore` has filled, until the files take no more than they did.
+Result<> restore_holes(const ClaimJob& job, const std::string& folder);
 
 }  // namespace tripod::operations

@@ -1,8 +1,9 @@
 #include "firmware/backup/restore/restore_claim.h"
 
 #include "firmware/admin/boards/lock.h"
+#include "firmware/backup/restore/replacement.h"
 #include "firmware/backup/restore/restore_files.h"
-#include "firmware/claims/volumes/claim_pause.h"
+#include "firmware/claims/volumes/room.h"
 #include "firmware/claims/volumes/volume_plans.h"
 
 namespace tripod::operations {
@@ -16,7 +17,7 @@ struct ClaimRestore {
   const RepositorySource* source;
   Claim saved;
   const protocol::RestoreVolume* request;
-  ClaimPause pause;
+  Replacement* replacement;
 };
 
 Result<InventoryEntry> find_restorable_claim(const Inventory& inventory, std::string_view wanted) {
@@ -38,7 +39,8 @@ std::optional<std::string> backup_for(const Context& context,
                                       const InventoryEntry& entry) {
   std::string last_good = entry.last_good_backup();
   if (request.backup || request.source || request.from || !parse_backup_name(last_good) ||
-      (entry.backup->outcome == protocol::ClaimBackup::Outcome::saved && !entry.is_foreign))
+      (!entry.is_foreign &&
+       (entry.backup->outcome == protocol::ClaimBackup::Outcome::saved || entry.backup->is_apart)))
     return request.backup;
   if (!entry.is_foreign)
     context.warn(std::format("the backups after {} have no good snapshot of {}", last_good,
@@ -54,9 +56,7 @@ Task<Result<Plan>> make_restore_plan(const ClaimRestore* restore, Board board,
   const RepositoryAccess access = CO_TRY(restore->source->access_for(board));
   if (access.target != restore->source->access.target)
     restore->context->progress("the board will read " + access.target);
-  facts.claim = restore->entry.claim.claim;
-  facts.pods = CO_TRY(co_await restore->pause.list_pods());
-  facts.holds_are_known = check_holds_are_known(*restore->cluster);
+  CO_TRY(co_await restore->replacement->observe(&facts));
   facts.saved_claim = saved.claim;
   facts.time = parse_backup_name(backup.name).value().time;
   facts.saved_bytes = saved.used_bytes;
@@ -69,13 +69,13 @@ Task<Result<Plan>> make_restore_plan(const ClaimRestore* restore, Board board,
   co_return plan_claim_restore(facts, *restore->request);
 }
 
-Output report_restored(const ClaimRestore& restore, const std::string& board) {
+Command report_restored(const ClaimRestore& restore, const std::string& board) {
   const Claim& claim = restore.entry.claim;
-  return {std::format("{} is restored on {}\n", claim.claim, board),
-          json::Object{{"claim", claim.claim},
-                       {"name", claim.volume},
-                       {"board", board},
-                       {"backup", restore.source->backup.name}}};
+  return restore.replacement->finish({std::format("{} is restored on {}\n", claim.claim, board),
+                                      json::Object{{"claim", claim.claim},
+                                                   {"name", claim.volume},
+                                                   {"board", board},
+                                                   {"backup", restore.source->backup.name}}});
 }
 
 Command restore_replicated_claim(const ClaimRestore* restore) {
@@ -87,9 +87,10 @@ Command restore_replicated_claim(const ClaimRestore* restore) {
   if (restore->request->dry_run) co_return dry_run_output(plan);
   CO_TRY(co_await restore->context->confirm(plan));
   CO_TRY(co_await renew_lock(restore->context));
-  co_return report_restored(
-      *restore, CO_TRY(co_await restore->pause.during(import_claim_files(
-                    restore->context, &listing, volume, restore->source, restore->saved))));
+  const std::string board = CO_TRY(co_await restore->replacement->import(
+      &listing, volume,
+      import_of_files(restore->context, volume, restore->source, restore->saved)));
+  co_return co_await report_restored(*restore, board);
 }
 
 /// A claim moves only if its folder is out of reach.
@@ -132,15 +133,22 @@ Command restore_into_folder(const ClaimRestore* restore) {
   // Release 0.3.0 does not list its folders.
   if (entry.presence == Presence::unknown) facts.has_files = true;
   if (facts.has_files && !moves) facts.bytes = co_await measure_folder(context, board, claim.path);
+  if (!board.status.has(protocol::Capability::replaced_data))
+    facts.why_not_kept = board.name + " runs an older release";
+  const std::int64_t needed_bytes = restore->saved.used_bytes;
+  if (needed_bytes > 0 && !(restore->request->if_lost && facts.has_files))
+    facts.lacking_bytes = needed_bytes - room_for_files(board, claim.path);
+  facts.side_losses = plan_giving_way(board, needed_bytes, claim.path);
   const Plan plan = CO_TRY(co_await make_restore_plan(restore, board, std::move(facts)));
   if (restore->request->dry_run) co_return dry_run_output(plan);
   CO_TRY(co_await context->confirm(plan));
   CO_TRY(co_await renew_lock(context));
   if (moves && health::find_folder(board.folders, claim.path) != nullptr)
     CO_TRY(co_await set_folder_aside(context, board, claim));
-  const bool is_restored = CO_TRY(co_await restore->pause.during(restore_claim_folder(
-      context, board, claim, restore->source, restore->saved,
-      restore->request->if_lost || moves ? ExistingFolder::keep : ExistingFolder::replace)));
+  const bool is_restored =
+      CO_TRY(co_await restore->replacement->pause().during(restore_claim_folder(
+          context, board, claim, restore->source, restore->saved,
+          restore->request->if_lost || moves ? ExistingFolder::keep : ExistingFolder::replace)));
   if (!is_restored && moves)
     co_return refuse("{} has a folder {} of unknown origin", board.name, claim.path);
   if (!is_restored) co_return report_not_lost(claim.claim, claim.volume, board.name);
@@ -148,7 +156,7 @@ Command restore_into_folder(const ClaimRestore* restore) {
     const Session session = CO_TRY(restore->cluster->api(*context));
     CO_TRY(co_await move_local_volume(context, session, claim.volume, board.name));
   }
-  co_return report_restored(*restore, board.name);
+  co_return co_await report_restored(*restore, board.name);
 }
 
 }  // namespace
@@ -173,6 +181,7 @@ Command restore_one_claim(Context* context, Cluster cluster,
                                   backup_for(*context, *request, entry), &wanted));
   const RepositoryBackup& backup = source.repository->backup;
   const bool has_volume = std::ranges::contains(backup.index.claims, wanted.volume, &Claim::volume);
+  Replacement replacement(context, &cluster, entry.claim.claim, request->stop_pods);
   const ClaimRestore restore{
       context,
       &cluster,
@@ -181,7 +190,7 @@ Command restore_one_claim(Context* context, Cluster cluster,
       source.repository.get(),
       CO_TRY(explain({.field = "backup"}, backup.find(has_volume ? wanted.volume : wanted.claim))),
       request,
-      ClaimPause(context, cluster, entry.claim.claim, request->stop_pods)};
+      &replacement};
   if (restore.saved.is_excluded && !request->if_lost)
     co_return refuse("the backup has no files of {}, because of its annotation {}",
                      restore.saved.claim, backup_annotation);

@@ -33,7 +33,12 @@ Task<Result<>> fill_from_repository(Context* context, Transfer* upload,
   co_return Result<>{};
 }
 
-Task<void> discard_download(Context* context, Board board, Claim claim) {
+Task<void> run_swap(Context* context, Board board, ClaimRequest request,
+                    Result<ClaimResult>* result) {
+  *result = co_await run_claim_job(context, std::move(board), std::move(request));
+}
+
+Task<void> drop_download(Context* context, Board board, Claim claim) {
   const auto discarded =
       co_await run_claim_job(context, board, {ClaimRequest::Action::discard, claim});
   // Another job is in the way only if the restore had not begun.
@@ -83,14 +88,26 @@ Task<Result<>> delete_pods_elsewhere(kube::Client client, json::Value persistent
 
 }  // namespace
 
-Task<Result<std::string>> import_claim_files(Context* context, const VolumeListing* listing,
-                                             Volume volume, const RepositorySource* source,
-                                             Claim saved) {
+ImportSource import_of_files(Context* context, const Volume& volume, const RepositorySource* source,
+                             const Claim& saved) {
   const Claim claim{.claim = volume.claim, .volume = volume.name, .kind = Claim::Kind::replicated};
-  return import_from(context, listing, volume, {volume.size_bytes, {}, [=](Transfer* upload) {
-                                                  return fill_from_repository(context, upload,
-                                                                              source, claim, saved);
-                                                }});
+  return {volume.size_bytes, {}, [=](Transfer* upload) {
+            return fill_from_repository(context, upload, source, claim, saved);
+          }};
+}
+
+Task<Result<ClaimResult>> swap_claim_data(Context* context, Board board, ClaimRequest request) {
+  const async::ScopeCore& scope = co_await async::current_scope();
+  if (scope.cancelled()) co_return fail(ErrorCode::cancelled, "interrupted");
+  const std::string claim = request.claim.claim;
+  request.action = ClaimRequest::Action::swap;
+  request.repository = {};
+  Result<ClaimResult> result;
+  co_await uncancelled(run_swap(context, board, std::move(request), &result));
+  if (result && !result->is_kept && scope.cancelled())
+    context->warn(std::format("{} had got its new data before that could be stopped", claim),
+                  {.remedies = {remedy::list_volumes().after("for the data that it had")}});
+  co_return result;
 }
 
 Task<Result<bool>> restore_claim_folder(Context* context, Board board, Claim claim,
@@ -102,10 +119,15 @@ Task<Result<bool>> restore_claim_folder(Context* context, Board board, Claim cla
       existing == ExistingFolder::keep ? ", unless its folder is there" : ""));
   ClaimRequest request = CO_TRY(restore_request(*source, board, claim, saved));
   request.replaces = existing == ExistingFolder::replace;
-  const Result<ClaimResult> result = co_await run_claim_job(context, board, std::move(request));
+  // The swap is a request of its own, so it cannot outlive the owner's wish.
+  const bool has_steps = board.status.has(protocol::Capability::replaced_data);
+  if (has_steps) request.action = ClaimRequest::Action::download;
+  Result<ClaimResult> result = co_await run_claim_job(context, board, request);
+  if (has_steps && result && !result->is_kept)
+    result = co_await swap_claim_data(context, board, std::move(request));
   if (!result && result.error() == ErrorCode::cancelled && !has_pending_job(*context) &&
       board.status.has(protocol::Capability::job_stop))
-    co_await uncancelled(discard_download(context, board, claim));
+    co_await uncancelled(drop_download(context, board, claim));
   co_return !CO_TRY(result).is_kept;
 }
 

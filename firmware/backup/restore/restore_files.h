@@ -1,16 +1,20 @@
 #pragma once
 // Brings the files of a claim back from a repository.
 
+#include "firmware/backup/restic/claim_job.h"
 #include "firmware/backup/restore/source.h"
+#include "firmware/backup/volume_transfer.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/protocol/requests/backups.h"
 
 namespace tripod::operations {
 
-/// Replaces all copies of a replicated volume, and returns the board that took the files.
-Task<Result<std::string>> import_claim_files(Context* context, const VolumeListing* listing,
-                                             Volume volume, const RepositorySource* source,
-                                             Claim saved);
+/// For the import of a replicated volume. `source` outlives it.
+ImportSource import_of_files(Context* context, const Volume& volume, const RepositorySource* source,
+                             const Claim& saved);
+
+/// Runs the job `swap` to its end, also after an interruption. It begins only without one.
+Task<Result<ClaimResult>> swap_claim_data(Context* context, Board board, ClaimRequest request);
 
 enum class ExistingFolder : std::uint8_t { keep, replace };
 /// Makes the folder of a local claim on `board`. False: it has kept one that was there. Otherwise

@@ -2,6 +2,7 @@
 
 #include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/backup/restore/restore_files.h"
+#include "firmware/claims/volumes/room.h"
 
 namespace tripod::operations {
 namespace {
@@ -124,13 +125,13 @@ Task<Result<>> restore_folder_on(VolumeRestore* restore, Board board, Claim clai
 }
 
 /// The claims that one namespace had on one node. They stay together for its pods.
-struct ClaimGroup {
+struct LostClaims {
   std::vector<Claim> lost = {};  // with the `used_bytes` of the backup
   std::int64_t used_bytes = 0;
   bool is_pinned = false;  // some of its folders are, or may be, on its board
 };
 
-Task<void> restore_claim_group(VolumeRestore* restore, const Cluster* cluster, ClaimGroup group) {
+Task<void> restore_claim_group(VolumeRestore* restore, const Cluster* cluster, LostClaims group) {
   const Claim& first = group.lost.front();
   // An earlier run may have moved them already.
   std::vector<std::string> preferred{first.node};
@@ -167,10 +168,9 @@ AsidePlan plan_setting_aside(const RepositoryBackup& backup, const std::vector<B
       if (folder == nullptr || saved.is_excluded || !saved.error.empty()) continue;
       const Lineage lineage = health::lineage_of(folder->origin, saved, backup.name);
       // Such a folder may be better than what would take its place.
-      const protocol::ClaimDirectory* directory = health::find_directory(report, saved.path);
       const std::uint64_t with_it = needed_bytes + static_cast<std::uint64_t>(saved.used_bytes);
       if (lineage == Lineage::same || !backup.caveat(saved).empty() ||
-          with_it + directory->total_bytes / 20 > directory->free_bytes)
+          std::cmp_greater(with_it, room_for_files(board, saved.path)))
         continue;
       needed_bytes = with_it;
       aside.folders.emplace_back(board, saved);
@@ -228,14 +228,14 @@ Task<Result<>> restore_folders(VolumeRestore* restore) {
   const Inventory inventory = CO_TRY(
       co_await retry(context, context->timeout, [&] { return take_inventory(context, &cluster); }));
   co_await ask_about_absent_workers(restore, &inventory);
-  std::map<std::pair<std::string, std::string>, ClaimGroup> by_place;
+  std::map<std::pair<std::string, std::string>, LostClaims> by_place;
   for (const InventoryEntry& entry : inventory.entries) {
     const Claim& claim = entry.claim;
     if (claim.kind == Claim::Kind::other && !claim.is_excluded)
       restore->report(claim.claim, RestoreOutcome::unsaved,
                       "no backup has its data, because it is neither local-path nor replicated");
     if (claim.kind != Claim::Kind::local) continue;
-    ClaimGroup& group = by_place[{claim.node, claim.name_space()}];
+    LostClaims& group = by_place[{claim.node, claim.name_space()}];
     if (entry.presence != Presence::missing) group.is_pinned = true;
     const std::optional<Claim> saved = triage_claim(*restore, entry);
     if (!saved) continue;
@@ -243,15 +243,15 @@ Task<Result<>> restore_folders(VolumeRestore* restore) {
     group.lost.back().used_bytes = saved->used_bytes;
     group.used_bytes += saved->used_bytes;
   }
-  std::vector<ClaimGroup> groups;
+  std::vector<LostClaims> groups;
   for (auto& [place, group] : by_place) {
     if (!group.lost.empty()) groups.push_back(std::move(group));
   }
   // A board's own claims get its room first, and then the largest of those that move.
-  std::ranges::stable_sort(groups, std::greater(), [&](const ClaimGroup& group) {
+  std::ranges::stable_sort(groups, std::greater(), [&](const LostClaims& group) {
     return std::pair(cluster.find(group.lost.front().node).has_value(), group.used_bytes);
   });
-  for (const ClaimGroup& group : groups) co_await restore_claim_group(restore, &cluster, group);
+  for (const LostClaims& group : groups) co_await restore_claim_group(restore, &cluster, group);
   const Inventory after = (co_await take_inventory(context, &cluster)).value_or(inventory);
   for (const health::OrphanedFolder& orphan : after.orphans)
     restore->output.text += std::format("warning: {} on {} has data, and belongs to no claim\n",

@@ -42,12 +42,13 @@ Task<Result<>> import_lost_volume(VolumeRestore* restore, const VolumeListing* l
       co_return refuse({.remedies = {remedy::promote_volume(volume->claim)}},
                        "it is not backed up, but has a stale copy");
     board =
-        CO_TRY(co_await import_claim_files(restore->context, listing, *volume, repository, files));
+        CO_TRY(co_await import_from(restore->context, listing, *volume,
+                                    import_of_files(restore->context, *volume, repository, files)));
   } else {
     const auto saved = find_saved(restore->saved, volume->name);
     if (!saved) co_return refuse("it is Lost, and the backup lacks its data");
-    board =
-        CO_TRY(co_await import_volume(restore->context, listing, *volume, restore->reader, *saved));
+    board = CO_TRY(co_await import_from(restore->context, listing, *volume,
+                                        import_of_file(restore->context, restore->reader, *saved)));
   }
   volume->state = "Degraded";
   volume->copies = {{board, true, true}};

@@ -76,9 +76,9 @@ Task<Result<>> try_objects(kube::Client client, const Destination* destination,
                            std::vector<PlannedObject>* plan, NotedWarnings noted) {
   std::set<std::string> unanswered;  // kinds whose webhook is down
   for (PlannedObject& planned : *plan) {
-    if (planned.action != Action::create || planned.kind.is_planned ||
-        unanswered.contains(kind_name(planned.object)))
-      continue;
+    if (planned.action != Action::create || planned.kind.is_planned) continue;
+    planned.has_dead_webhook = unanswered.contains(kind_name(planned.object));
+    if (planned.has_dead_webhook) continue;
     json::Value object = planned.object;
     const json::Value name_space =
         kube::make_object({"", "v1", "Namespace"}, {}, kube::namespace_of(object));
@@ -100,6 +100,7 @@ Task<Result<>> try_objects(kube::Client client, const Destination* destination,
       co_return std::unexpected(answer.error());
     } else if (answer.error() == ErrorCode::unavailable) {
       unanswered.insert(kind_name(object));
+      planned.has_dead_webhook = true;
       planned.notes.push_back("its kind could not be checked: " + answer.error().message);
     } else if (is_final_refusal(planned, answer.error())) {
       planned.decide(Action::refuse, answer.error().message);
@@ -141,11 +142,39 @@ Task<Result<json::Value>> create_object(kube::Client client, PlannedObject* plan
       co_return stored;
     }
   }
-  if (planned->status.is_null()) co_return stored;
+  co_return stored;
+}
+
+bool has_written_status(const json::Value& stored) {
+  return std::ranges::any_of(
+      json::items_of(stored, "metadata", "managedFields"),
+      [](const json::Value& entry) { return json::get_string(entry, "subresource") == "status"; });
+}
+
+Task<Result<json::Value>> restore_status(kube::Client client, const PlannedObject* planned) {
+  CHECK(!planned->status.is_null());
   const auto set_status = [&](json::Value& existing) {
-    json::set(existing, {"status"}, planned->status);
+    if (planned->stage == Stage::services || planned->stage == Stage::workloads ||
+        !has_written_status(existing))
+      json::set(existing, {"status"}, planned->status);
   };
   co_return co_await modify_planned(as_unfinished(client), planned, set_status, "status");
+}
+
+Task<Result<>> keep_reclaim_policy(kube::Client client, json::Value claim,
+                                   json::Value saved_volume) {
+  if (text_at(saved_volume, "spec", "persistentVolumeReclaimPolicy") != "Retain")
+    co_return Result<>{};
+  const auto retain = [](json::Value& volume) {
+    json::set(volume, {"spec", "persistentVolumeReclaimPolicy"}, "Retain");
+    return Result<>();
+  };
+  const json::Value stored = CO_TRY(co_await modify_object(
+      client, resources::volumes, "", text_at(claim, "spec", "volumeName"), retain));
+  if (text_at(stored, "spec", "persistentVolumeReclaimPolicy") != "Retain")
+    co_return refuse("its volume {} has not taken the reclaim policy Retain",
+                     kube::name_of(stored));
+  co_return Result<>{};
 }
 
 Task<Result<>> finish_object(kube::Client client, ServedKinds* kinds, PlannedObject* planned) {

@@ -26,6 +26,12 @@ Task<Result<>> try_objects(kube::Client client, const Destination* destination,
 /// Returns the object as it is stored. If somebody else has made it meanwhile, it is left alone,
 /// and its action becomes `keep`.
 Task<Result<json::Value>> create_object(kube::Client client, PlannedObject* planned);
+bool has_written_status(const json::Value& stored);
+/// Gives it its planned status. A custom object keeps one that its operator has written.
+Task<Result<json::Value>> restore_status(kube::Client client, const PlannedObject* planned);
+/// Gives the volume of a bound claim the reclaim policy Retain, if the saved one had it.
+Task<Result<>> keep_reclaim_policy(kube::Client client, json::Value claim,
+                                   json::Value saved_volume);
 /// Gives it those of its owners that exist, and its saved field managers.
 Task<Result<>> finish_object(kube::Client client, ServedKinds* kinds, PlannedObject* planned);
 

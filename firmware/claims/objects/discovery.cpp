@@ -92,6 +92,12 @@ Task<Result<Destination>> read_destination(kube::Client client,
     const std::optional<ServedKind> kind = CO_TRY(co_await kinds.find(object));
     if (!kind) continue;
     destination.kinds[versioned_kind(object)] = *kind;
+    if (const kube::Resource resource = kind->resource();
+        resource.group.contains('.') && !destination.definitions.contains(kind_name(object))) {
+      json::Value definition = CO_TRY(
+          co_await find_object(client, resources::definitions, "", resource.group_resource()));
+      if (!definition.is_null()) destination.definitions[kind_name(object)] = std::move(definition);
+    }
     const auto existing = CO_TRY(
         co_await list_all(client, kind->resource(), std::string(kube::namespace_of(object))));
     for (const json::Value& each : existing) destination.existing[identity_of(each)] = each;

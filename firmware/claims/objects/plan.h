@@ -13,7 +13,10 @@ namespace tripod::operations::objects {
 /// The field manager of an object that is created, but not finished.
 inline constexpr std::string_view unfinished_manager = "tripod-restore";
 
-/// The order of creation.
+inline constexpr std::string_view definition_kind = "CustomResourceDefinition.apiextensions.k8s.io";
+inline constexpr std::string_view claim_kind = "PersistentVolumeClaim";
+
+/// The order of the objects within a phase (phases.h), and of the folders of an export.
 enum class Stage : std::uint8_t {
   cluster,  // namespaces, definitions, and all else without a namespace
   accounts,
@@ -52,6 +55,7 @@ struct Destination {
   std::map<std::string, ServedKind> kinds;      // by versioned_kind() of the saved objects
   std::map<std::string, json::Value> existing;  // by identity_of()
   ServiceAddresses addresses;
+  std::map<std::string, json::Value> definitions = {};  // of its custom kinds, by kind_name()
 
   /// Null if the cluster has no object of that kind and name.
   const json::Value* find(const json::Value& saved) const;
@@ -66,6 +70,8 @@ struct PlannedObject {
   Action action = Action::create;
   std::vector<std::string> notes = {};  // what differs from the saved one, or why it is not created
   bool is_finished = false;             // the cluster has answered with it in its final form
+  bool is_stopped = false;              // a workload that is created without pods
+  bool has_dead_webhook = false;        // the dry run of its kind has got no answer
   bool is_edited = false;               // by hand, so an unknown field is a mistake
 
   bool is_wanted() const { return action == Action::create || action == Action::finish; }

@@ -3,6 +3,7 @@
 #include <format>
 
 #include "firmware/claims/objects/clean.h"
+#include "firmware/claims/objects/workloads.h"
 #include "platform/archive/small_tar.h"
 #include "platform/base/encoding/base64.h"
 #include "platform/base/text.h"
@@ -143,8 +144,9 @@ std::vector<std::string> ties_to_original(const json::Value& object, std::string
   if (text.contains(std::format(".{}.svc", from)) ||
       text.contains(std::format(R"(amespace":"{}")", from)))
     ties.push_back(std::format("it still refers to the namespace {}", from));
-  if (text.contains(R"("hostPath":{)") || text.contains(R"("nfs":{)"))
-    ties.emplace_back("it mounts the same host path or NFS share as the original");
+  if (pod_of(object) == nullptr &&
+      (text.contains(R"("hostPath":{)") || text.contains(R"("nfs":{)")))
+    ties.emplace_back("it names the same host path or NFS share as the original");
   if (kind.starts_with("Ingress") || kind.ends_with("Route.gateway.networking.k8s.io"))
     ties.emplace_back("it has the same hosts and paths as the original");
   if (json::get_array(object, "spec", "externalIPs") != nullptr)

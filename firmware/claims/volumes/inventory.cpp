@@ -2,6 +2,8 @@
 
 #include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/claims/volumes/losses.h"
+#include "firmware/claims/volumes/pod_files.h"
+#include "firmware/claims/volumes/room.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
@@ -36,16 +38,9 @@ Task<Plan> observe_losses(Context* context, Cluster* cluster, std::string board,
   co_return plan_losses(data);
 }
 
-/// What is left on that board with those claims, beyond the 5 % that a restore keeps free.
+/// What is left on that board with those claims.
 std::int64_t room_left(const Board& board, const std::vector<Claim>& claims) {
-  const protocol::ClaimDirectory* directory =
-      health::find_directory(board.folders, claims.front().path);
-  const std::uint64_t free_bytes =
-      directory != nullptr ? directory->free_bytes : board.status.disk.free_bytes;
-  const std::uint64_t total_bytes =
-      directory != nullptr ? directory->total_bytes : board.status.disk.total_bytes;
-  std::int64_t left =
-      static_cast<std::int64_t>(free_bytes) - static_cast<std::int64_t>(total_bytes / 20);
+  std::int64_t left = room_for_files(board, claims.front().path);
   for (const Claim& claim : claims) {
     if (health::find_folder(board.folders, claim.path) == nullptr) left -= claim.used_bytes;
   }
@@ -142,7 +137,9 @@ Task<Result<Board>> choose_board_by_room(Context* context, const Cluster* cluste
 }
 
 Task<Plan> losses_on_board(Context* context, Cluster cluster, std::string board) {
-  co_return co_await observe_losses(context, &cluster, std::move(board), std::nullopt);
+  Plan plan = co_await observe_losses(context, &cluster, board, std::nullopt);
+  plan.add(co_await losses_of_pods_on(context, &cluster, std::move(board)));
+  co_return plan;
 }
 
 Task<Plan> losses_below(Context* context, Cluster cluster, std::string board, std::string path) {

@@ -39,7 +39,7 @@ Task<Result<Board>> choose_board_by_room(Context* context, const Cluster* cluste
 
 // Parts of the plan of an operation that erases or forgets data. What could not be seen is a note.
 
-/// The claims and the orphaned folders whose only data are on that board.
+/// The claims, the orphaned folders and the files of pods whose only data are on that board.
 Task<Plan> losses_on_board(Context* context, Cluster cluster, std::string board);
 /// Those with data at that path, which is relative to the board's data directory.
 Task<Plan> losses_below(Context* context, Cluster cluster, std::string board, std::string path);

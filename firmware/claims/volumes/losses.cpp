@@ -19,6 +19,12 @@ bool is_at_or_below(const std::string& path, const std::string& folder) {
   return (path + "/").starts_with(folder.ends_with('/') ? folder : folder + "/");
 }
 
+std::vector<health::OrphanedFolder> without_claim(const health::Inventory& inventory) {
+  std::vector<health::OrphanedFolder> all = inventory.orphans;
+  all.insert(all.end(), inventory.replaced.begin(), inventory.replaced.end());
+  return all;
+}
+
 Loss loss_of(const StoredData& stored, const std::string& board) {
   const std::string size =
       stored.bytes ? " (" + human_size(static_cast<std::int64_t>(*stored.bytes)) + ")" : "";
@@ -43,7 +49,7 @@ BoardData data_only_on(const health::Inventory& inventory, const std::string& bo
     if (entry.boards == std::vector{board} && entry.presence != health::Presence::missing)
       data.stored.push_back(stored_data_of(entry));
   }
-  for (const health::OrphanedFolder& orphan : inventory.orphans) {
+  for (const health::OrphanedFolder& orphan : without_claim(inventory)) {
     if (orphan.board == board) data.stored.push_back({.path = orphan.path});
   }
   return data;
@@ -59,7 +65,7 @@ BoardData data_below(const health::Inventory& inventory, const std::string& boar
     if (entry.claim.node == board && is_touched(entry.claim.path))
       data.stored.push_back(stored_data_of(entry));
   }
-  for (const health::OrphanedFolder& orphan : inventory.orphans) {
+  for (const health::OrphanedFolder& orphan : without_claim(inventory)) {
     if (orphan.board == board && is_touched(orphan.path))
       data.stored.push_back({.path = orphan.path});
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firmware/kube/volumes/claim_hold.h"
+#include "firmware/protocol/replaced_data.h"
 #include "platform/base/human_size.h"
 
 namespace tripod::operations {
@@ -12,14 +13,25 @@ std::unexpected<Error> refuse_without_stop(const std::string& claim) {
   return explain({.override_flag = "stop-pods"}, refuse_mounted(claim).error());
 }
 
-Loss loss_of_present_files(const std::string& claim, const std::string& board,
-                           std::optional<std::uint64_t> bytes) {
-  return {LossKind::claim_data,
-          claim,
-          board,
-          bytes,
-          {},
-          std::format("the files that {} has now, also those that are newer", claim)};
+Plan plan_present_files(const ClaimRestoreFacts& facts, const std::string& board,
+                        std::optional<std::uint64_t> bytes) {
+  const std::string files =
+      std::format("files that {} has now{}", facts.claim,
+                  bytes ? std::format(" ({})", human_size(static_cast<std::int64_t>(*bytes))) : "");
+  if (facts.why_not_kept.empty())
+    return {
+        .notes = {std::format("The {} are set aside on {}, so that this can be undone. They are "
+                              "deleted after {} days, or when its disk needs the room.",
+                              files, board, protocol::replaced_data_lifetime.count())}};
+  return {
+      .losses = {{LossKind::claim_data,
+                  facts.claim,
+                  board,
+                  bytes,
+                  {},
+                  std::format("the {}, also those that are newer", files)}},
+      .notes = {std::format("This cannot be undone. Those files cannot be set aside, because {}.",
+                            facts.why_not_kept)}};
 }
 
 std::vector<Loss> losses_of_stale_copies(const Volume& volume) {
@@ -43,7 +55,7 @@ Result<Plan> plan_volume_import(const ClaimRestoreFacts& facts, const Volume& vo
   if (request.if_lost) return Plan{.losses = losses_of_stale_copies(volume)};
   std::optional<std::uint64_t> bytes;
   if (volume.used_percent) bytes = static_cast<std::uint64_t>(volume.used_bytes);
-  return Plan{.losses = {loss_of_present_files(facts.claim, volume.primary(), bytes)}};
+  return plan_present_files(facts, volume.primary(), bytes);
 }
 
 Result<Plan> plan_folder_swap(const ClaimRestoreFacts& facts,
@@ -55,10 +67,17 @@ Result<Plan> plan_folder_swap(const ClaimRestoreFacts& facts,
   const bool keeps_folder = request.if_lost && facts.has_files;
   if (!request.stop_pods && !keeps_folder && std::ranges::any_of(facts.pods, has_it_mounted))
     return refuse_without_stop(facts.claim);
+  if (facts.lacking_bytes > 0)
+    return refuse(
+        {.remedies = {remedy::show_disk(facts.new_board)}},
+        "{} lacks {} of room for the backup's files of {}, and with a fuller disk it would "
+        "evict pods. The present files stay until those are whole; free that room, or "
+        "delete some of them first",
+        facts.new_board, human_size(facts.lacking_bytes), facts.claim);
   Plan plan;
   if (facts.new_board == facts.board) {
     if (facts.has_files && !request.if_lost)
-      plan.losses.push_back(loss_of_present_files(facts.claim, facts.board, facts.bytes));
+      plan = plan_present_files(facts, facts.board, facts.bytes);
     return plan;
   }
   plan.notes.push_back(std::format("The claim moves from {} to {}.", facts.board, facts.new_board));
@@ -101,6 +120,7 @@ Result<Plan> plan_claim_restore(const ClaimRestoreFacts& facts,
                   facts.saved_claim, facts.time,
                   facts.contents.empty() ? human_size(facts.saved_bytes) : facts.contents);
   if (!facts.caveat.empty()) plan.notes.push_back("warning: " + facts.caveat);
+  plan.add(facts.side_losses);
   if (!request.stop_pods || facts.pods.empty()) return plan;
   plan.add(TRY(plan_pod_stops(facts.pods, facts.claim)));
   TRY(facts.holds_are_known);

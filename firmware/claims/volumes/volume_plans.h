@@ -14,6 +14,8 @@ struct ClaimRestoreFacts {
   std::string claim = {};
   json::Array pods = {};  // that use it, on boards that answer
   Result<> holds_are_known = {};
+  std::string why_not_kept = {};  // its present data; empty: they are set aside
+  Plan side_losses = {};          // outside the claim
   // Of the backup:
   std::string saved_claim = {};
   std::string time = {};
@@ -28,6 +30,7 @@ struct ClaimRestoreFacts {
   bool has_files = false;
   bool is_out_of_reach = false;  // its folder may have survived on a board that does not answer
   std::optional<std::uint64_t> bytes = {};
+  std::int64_t lacking_bytes = 0;  // of room on new_board
 };
 /// The refusals of plan_claim_restore() that need no backup.
 Result<> check_restorable(const Volume& volume, const protocol::RestoreVolume& request);

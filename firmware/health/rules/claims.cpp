@@ -138,7 +138,8 @@ std::optional<Problem> diagnose_claim_backup(const protocol::ClaimBackup& saved)
   return Problem{
       CheckId::claim_not_consistent,
       {"", saved.claim},
-      std::format("its last backup is not consistent, because {}; {}", saved.detail, good),
+      std::format("its last backup is not consistent{}, because {}; {}",
+                  saved.is_apart ? " with the other claims of its pod" : "", saved.detail, good),
       {annotate_claim(saved.claim, protocol::pause_annotation, "DURATION",
                       "allow backups a longer pause for the claim")
            .after("if the pause was too short"),

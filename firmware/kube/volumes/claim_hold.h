@@ -20,6 +20,11 @@ inline constexpr std::chrono::minutes claim_hold_duration{2};
 /// that brings them, which has this key as a label.
 inline constexpr std::string_view import_hold_key = "tripod.dev/importing";
 
+/// Another hold without an end. The value is the time of the backup whose data the claim is to get.
+inline constexpr std::string_view restore_hold_key = "tripod.dev/restoring-from";
+/// With "true", no fsGroup changes the owners and modes of the claim's files.
+inline constexpr std::string_view keep_modes_annotation = "tripod.dev/keep-modes";
+
 inline bool is_claim_held(const json::Value& claim) {
   return !annotation(claim, held_until_annotation).empty();
 }

@@ -12,6 +12,7 @@
 #include "firmware/kubelet/pods/records.h"
 #include "firmware/kubelet/probing/backup_pause.h"
 #include "firmware/kubelet/usage/meter.h"
+#include "firmware/kubelet/usage/pod_files.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
@@ -74,6 +75,8 @@ Task<void> Door::serve(http::Exchange* exchange, const Path* path) {
                            std::move(page->content_type));
   if (what == "pods" || what == "runningpods")
     co_return co_await say(exchange, 200, pod_list(), "application/json");
+  if (exchange->request().path == kube::pod_files_path)
+    co_return co_await serve_pod_files(exchange);
   if (what == "metrics" || what == "stats") co_return co_await serve_usage(exchange, path);
   if (what == "portForward" && path->size() >= 3) co_return co_await serve_ports(exchange, path);
   const bool known = what == "containerLogs" || what == "exec" || what == "attach";
@@ -113,6 +116,20 @@ Task<void> Door::serve_usage(http::Exchange* exchange, const Path* path) {
                                          : resource_metrics(node);
   if (page == "metrics") text += commons.metrics->registry().expose();
   co_await say(exchange, 200, std::move(text), "text/plain; version=0.0.4");
+}
+
+Task<void> Door::serve_pod_files(http::Exchange* exchange) {
+  std::vector<std::pair<kube::ObjectPtr, PodView>> pods;
+  for (const PodWorker* pod : kubelet_.pods()) {
+    if (pod->view().placed) pods.emplace_back(pod->object(), pod->view());
+  }
+  json::Array items;
+  for (auto& [pod, view] : pods) {
+    const auto found = co_await find_pod_files(&kubelet_.commons(), pod, std::move(view));
+    for (const kube::PodFiles& files : found) items.push_back(json::write_fields(files));
+  }
+  co_await say(exchange, 200, json::serialize(json::Object{{"items", std::move(items)}}),
+               "application/json");
 }
 
 /// It parses one retired pod at a time, because there may be many.

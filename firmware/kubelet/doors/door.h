@@ -34,6 +34,7 @@ class Door final : public http::Handler {
   Task<void> serve_exec(http::Exchange* exchange, const Place* place, Query query);
   Task<void> serve_ports(http::Exchange* exchange, const Path* path);
   Task<void> serve_usage(http::Exchange* exchange, const Path* path);
+  Task<void> serve_pod_files(http::Exchange* exchange);
   std::string pod_list() const;
 
   Kubelet& kubelet_;

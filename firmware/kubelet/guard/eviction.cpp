@@ -6,6 +6,7 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/kube/quota/amounts.h"
+#include "firmware/kube/volumes/disk_room.h"
 #include "firmware/kubelet/pods/steps.h"
 #include "platform/base/text.h"
 
@@ -17,7 +18,6 @@ using Kind = Shortage::Kind;
 constexpr std::uint64_t mebibyte = 1024 * 1024;
 constexpr std::uint64_t memory_min_bytes = 100 * mebibyte;  // of 1 GiB and more
 constexpr std::uint64_t pods_memory_min_bytes = 32 * mebibyte;
-constexpr std::uint64_t disk_min_bytes = 64 * mebibyte;  // etcd refuses writes below 48 MiB
 constexpr std::int64_t critical_priority = 2'000'000'000;
 constexpr std::string_view storage = "ephemeral-storage";
 
@@ -128,9 +128,8 @@ std::vector<Shortage> shortages_of(const Vitals& vitals, const Thresholds& given
        std::min(pods_memory_min_bytes, limits.memory_bytes / 20),
        left_of(limits.memory_bytes, vitals.all_pods.memory_bytes)},
       {Kind::disk, "nodefs.available", storage,
-       disk.total_bytes == 0 ? 0
-                             : std::max(disk_min_bytes, least("nodefs.available", disk.total_bytes,
-                                                              disk.total_bytes / 10)),
+       kube::disk_eviction_threshold(disk.total_bytes,
+                                     given_disk_threshold(given, disk.total_bytes)),
        disk.free_bytes},
       {Kind::inodes, "nodefs.inodesFree", "inodes",
        least("nodefs.inodesFree", disk.total_inodes, disk.total_inodes / 20), disk.free_inodes},

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "firmware/kubelet/making/resources.h"
+#include "firmware/kubelet/volumes/replaced_data.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::kubelet {
@@ -14,6 +15,7 @@ constexpr Duration rest_period = std::chrono::seconds(10);  // without pods
 constexpr Duration storage_period = std::chrono::seconds(10);
 constexpr int storage_pause_factor = 20;  // visiting files takes at most a twentieth of the time
 constexpr Duration collect_period = std::chrono::seconds(10);
+constexpr Duration release_period = std::chrono::seconds(10);
 constexpr Duration eviction_pause = std::chrono::seconds(3);      // until its effect is seen
 constexpr Duration eviction_patience = std::chrono::seconds(30);  // with a pod that does not go
 constexpr Duration pressure_lasts = std::chrono::minutes(5);
@@ -33,6 +35,7 @@ Task<void> Guard::run() {
   os::Clock& clock = commons_.world.clock;
   const Thresholds thresholds = parse_thresholds(commons_.options.eviction_hard).value();
   async::ChildScope collecting(co_await async::current_scope());
+  async::ChildScope releasing(co_await async::current_scope());
   for (bool is_first = true;; is_first = false) {
     resting_ = workers_().empty();
     const auto woken =
@@ -52,7 +55,15 @@ Task<void> Guard::run() {
         commons_.log.error("eviction-hard asks for more than this node has; the default holds",
                            LogField("signal", signal));
     }
-    const std::vector<Shortage> shortages = shortages_of(vitals, thresholds);
+    std::vector<Shortage> shortages = shortages_of(vitals, thresholds);
+    const std::uint64_t total_bytes = vitals.disk.total_bytes;
+    const kube::DiskRoom room{
+        total_bytes, vitals.disk.free_bytes,
+        kube::disk_eviction_threshold(total_bytes, given_disk_threshold(thresholds, total_bytes))};
+    if (releasing.idle()) co_await release_replaced(room.is_short(), &releasing);
+    // No pod is evicted for room that is being freed.
+    if (!releasing.idle())
+      std::erase_if(shortages, [](const Shortage& each) { return pressure_of({each}).disk; });
     note_pressure(pressure_of(shortages));
     for (const Shortage& shortage : shortages)
       if (co_await relieve(shortage)) break;
@@ -64,6 +75,25 @@ Task<void> Guard::run() {
     if (clock.now() >= measure_at_) co_await hold_storage_limits();
   }
   co_await collecting.join();
+  co_await releasing.join();
+}
+
+Task<void> Guard::release_replaced(bool is_short, Scope* releasing) {
+  os::Clock& clock = commons_.world.clock;
+  if (clock.now() < release_at_ && (!is_short || has_release_failed_)) co_return;
+  release_at_ = clock.now() + release_period;
+  const auto next = co_await commons_.on_lane(
+      [&, now = clock.wall_now()] { return disks_of(commons_).next_to_release(now); });
+  if (next) releasing->spawn(release(*next));
+}
+
+/// Data that cannot be deleted must not put off evictions for good.
+Task<void> Guard::release(protocol::ReplacedData data) {
+  const Result<> released = co_await release_replaced_data(&commons_, data);
+  has_release_failed_ = !released;
+  if (released) release_at_ = {};
+  if (!released)
+    commons_.log.warn("replaced data not deleted", LogField("why", released.error().message));
 }
 
 void Guard::note_pressure(Pressure now) {

@@ -7,6 +7,7 @@
 #include "firmware/kubelet/guard/write_limits.h"
 #include "firmware/kubelet/pod_worker.h"
 #include "firmware/kubelet/usage/meter.h"
+#include "firmware/protocol/replaced_data.h"
 
 namespace tripod::kubelet {
 
@@ -37,6 +38,9 @@ class Guard {
   void note_pressure(Pressure now);
   /// False if nothing can be done about it.
   Task<bool> relieve(Shortage shortage);
+  /// Begins to delete the next data that a restore has replaced, if any have to go.
+  Task<void> release_replaced(bool is_short, Scope* releasing);
+  Task<void> release(protocol::ReplacedData data);
   Task<void> hold_storage_limits();
   Task<void> hold_writes(Vitals vitals);
   void evict(const PodSample& pod, Eviction eviction, bool at_once);
@@ -49,6 +53,8 @@ class Guard {
   MonotonicTime evicted_at_{};
   std::map<Shortage::Kind, MonotonicTime> spared_until_;  // no pod had enough to be evicted
   MonotonicTime collect_at_{};
+  MonotonicTime release_at_{};
+  bool has_release_failed_ = false;
   MonotonicTime measure_at_{};
   std::map<std::string, int> evictions_;
   WriteLimits write_limits_;

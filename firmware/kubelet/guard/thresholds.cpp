@@ -62,4 +62,13 @@ Result<Thresholds> parse_thresholds(const std::vector<std::string>& entries) {
   return thresholds;
 }
 
+std::optional<std::uint64_t> given_disk_threshold(const Thresholds& thresholds,
+                                                  std::uint64_t disk_bytes) {
+  std::optional<std::uint64_t> bytes;
+  for (const auto& [signal, threshold] : thresholds) {
+    if (signal == "nodefs.available") bytes = std::max(bytes.value_or(0), threshold.of(disk_bytes));
+  }
+  return bytes;
+}
+
 }  // namespace tripod::kubelet

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,5 +24,9 @@ using Thresholds = std::multimap<std::string, Threshold, std::less<>>;
 /// Each entry is like "nodefs.available<5%" or "memory.available<100Mi". Images are on the node's
 /// disk, so a signal of imagefs becomes that of nodefs.
 Result<Thresholds> parse_thresholds(const std::vector<std::string>& entries);
+
+/// What they ask of a disk of that size. None if they do not name the disk.
+std::optional<std::uint64_t> given_disk_threshold(const Thresholds& thresholds,
+                                                  std::uint64_t disk_bytes);
 
 }  // namespace tripod::kubelet

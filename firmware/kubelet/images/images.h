@@ -125,6 +125,8 @@ class Images {
   Task<std::optional<NameRecord>> find_name(std::string name);
   ImageStore& store() { return store_; }
   os::Lane& lane() { return lane_; }
+  /// By its id, or by a name or digest.
+  Task<std::optional<Image>> find(std::string key);
 
  private:
   struct Attempt;
@@ -155,7 +157,6 @@ class Images {
   Task<Result<std::vector<Candidate>>> candidates(ImagePriority priority_max, Duration age_min);
   Task<Result<bool>> remove_until_fits(RoomRequest request, Duration age_min);
   Web make_web();
-  Task<std::optional<Image>> find(std::string key);
 
   os::World world_;
   os::Lane& lane_;

@@ -2,6 +2,7 @@
 
 #include "firmware/kube/volumes/local_volume_jobs.h"
 #include "firmware/kubelet/volumes/jobs.h"
+#include "firmware/kubelet/volumes/replaced_data.h"
 #include "platform/json/items.h"
 
 namespace tripod::kubelet {
@@ -15,16 +16,32 @@ bool is_local_volume_path(std::string_view path) {
   return path.starts_with('/') && path.substr(path.rfind('/')).starts_with("/pvc-");
 }
 
-/// Removing images helps only if they are on the same file system.
-Task<void> make_room_for_clone(Commons* commons, std::string source) {
-  const std::uint64_t bytes = co_await commons->on_lane([&]() -> std::uint64_t {
-    const os::DiskFacts own = commons->ground.disk(commons->options.folder);
-    const os::DiskFacts disk = commons->ground.disk(source);
-    if (own.device != disk.device || own.total_bytes != disk.total_bytes) return 0;
-    return commons->ground.folder_use(source).bytes;
-  });
-  // A clone is refused if it would fill the disk beyond 95 %.
-  if (bytes > 0) co_await commons->images.make_room({.bytes = bytes, .used_percent_max = 94});
+/// Unused images go before replaced data, but help only if they are on the same file system.
+Task<Result<>> make_room_for_clone(Commons* commons, std::string source, std::string path) {
+  const auto measure = [&] { return disks_of(*commons).room_at(path.substr(0, path.rfind('/'))); };
+  const auto bytes = static_cast<std::int64_t>(co_await commons->on_lane([&]() -> std::uint64_t {
+    os::PodGround& ground = commons->ground;
+    std::ignore = ground.make_folder(path.substr(0, path.rfind('/')), 0700, {});
+    // An earlier attempt may have finished the copy, or left a part of it.
+    if (!os::empty_on_error(ground.names_in(path)).empty()) return 0;
+    std::ignore = ground.remove_tree(path + ".partial");
+    return ground.folder_use(source).bytes;
+  }));
+  kube::DiskRoom room = co_await commons->on_lane(measure);
+  if (bytes == 0 || bytes <= room.spare_bytes()) co_return Result<>();
+  if (room.threshold_bytes > 0) {
+    co_await commons->images.make_room(
+        {.bytes = static_cast<std::uint64_t>(bytes) + room.reserved_bytes(),
+         .used_percent_max = 100});
+    room = co_await commons->on_lane(measure);
+  }
+  if (bytes <= room.spare_bytes()) co_return Result<>();
+  if (co_await free_replaced_data(commons, room.total_bytes, bytes - room.spare_bytes()))
+    co_return Result<>();
+  co_return fail(ErrorCode::no_space,
+                 std::format("a copy of {} MiB would leave less than the {} MiB that the disk must "
+                             "keep free",
+                             bytes >> 20, room.reserved_bytes() >> 20));
 }
 
 Task<Result<>> clone_local_volume(Commons* commons, std::string source, std::string path,
@@ -35,14 +52,12 @@ Task<Result<>> clone_local_volume(Commons* commons, std::string source, std::str
   CO_TRY(co_await persist_host_path(commons, path.substr(0, path.rfind('/')), "directory"));
   CO_TRY(co_await keep_volume_on_disk(commons, path, true));
   commons->volume_users.emplace(source, uid);  // it is not deleted meanwhile
-  auto cloned = co_await run_job(commons, {JobVerb::clone_volume, path, source});
-  if (!cloned && cloned.error() == ErrorCode::no_space) {
-    co_await make_room_for_clone(commons, source);
-    cloned = co_await run_job(commons, {JobVerb::clone_volume, path, source});
-  }
+  Result<> cloned = co_await make_room_for_clone(commons, source, path);
+  if (cloned)
+    cloned = (co_await run_job(commons, {JobVerb::clone_volume, path, source}))
+                 .transform([](const std::string&) {});
   std::erase_if(commons->volume_users, [&](const auto& user) { return user.second == uid; });
-  if (!cloned) co_return std::unexpected(cloned.error());
-  co_return Result<>();
+  co_return cloned;
 }
 
 /// The pod's status.reason.

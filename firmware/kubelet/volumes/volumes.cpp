@@ -5,6 +5,7 @@
 
 #include "firmware/kube/match/node_fit.h"
 #include "firmware/kube/values/quantity.h"
+#include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/kube/volumes/class_change.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/kubelet/making/resources.h"
@@ -281,7 +282,7 @@ Task<Result<>> PodVolumes::find_local(kube::ObjectPtr pod, std::string name,
   if (kind == "block" && !is_block(name))
     source = CO_TRY(co_await mount_device(&commons_, pod, name, persistent, !is_read_only(name)));
   CO_TRY(co_await share_volume(pod, path, source,
-                               (kind == "directory" || source != path) && !is_read_only(name)));
+                               (kind == "directory" || source != path) && takes_fs_group(name)));
   if (source == path && !json::items_of(*persistent, "spec", "mountOptions").empty()) {
     commons_.note(
         *pod, kube::EventType::warning, "MountOptionsIgnored",
@@ -304,7 +305,7 @@ Task<Result<>> PodVolumes::mount_replicated(kube::ObjectPtr pod, std::string nam
   if (json::get_bool(*persistent, "spec", "csi", "readOnly")) read_only_.insert(name);
   std::string path = CO_TRY(co_await commons_.replicated->acquire(
       std::string(kube::replicated::volume_of(*persistent)), std::string(kube::uid_of(*pod))));
-  CO_TRY(co_await share_volume(pod, path, path, !is_read_only(name)));
+  CO_TRY(co_await share_volume(pod, path, path, takes_fs_group(name)));
   paths_[std::move(name)] = std::move(path);
   co_return Result<>{};
 }
@@ -377,6 +378,13 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
       !co_await commons_.on_lane([&] { return has_sandbox(commons_, *pod); }))
     co_return fail(ErrorCode::unavailable,
                    std::format("claim \"{}\" is being copied to a replicated volume", claim));
+  // The scheduler may have placed the pod just before the hold.
+  if (kube::is_claim_held(*found) &&
+      !co_await commons_.on_lane([&] { return has_sandbox(commons_, *pod); }))
+    co_return fail(ErrorCode::unavailable,
+                   std::format("claim \"{}\" is held for a restore or a copy", claim));
+  if (kube::annotation(*found, kube::keep_modes_annotation) == "true")
+    with_kept_modes_.insert(name);
   claims_[name] = claim;
   const std::string volume(json::get_string(*found, "spec", "volumeName"));
   if (volume.empty() || json::get_string(*found, "status", "phase") != "Bound")

@@ -29,6 +29,9 @@ class PodVolumes {
 
  private:
   bool is_written(const json::Value& pod, std::string_view volume) const;
+  bool takes_fs_group(std::string_view volume) const {
+    return !is_read_only(volume) && !with_kept_modes_.contains(volume);
+  }
   Task<Result<>> prepare_one(kube::ObjectPtr pod, const json::Value* volume);
   Task<Result<>> make_empty(kube::ObjectPtr pod, const json::Value* volume);
   Task<Result<>> find_on_host(kube::ObjectPtr pod, std::string name, const json::Value* source,
@@ -53,6 +56,7 @@ class PodVolumes {
   FileVolumes files_;
   std::map<std::string, std::string, std::less<>> paths_;  // of the other volumes, by name
   std::set<std::string, std::less<>> read_only_;
+  std::set<std::string, std::less<>> with_kept_modes_;
   std::set<std::string, std::less<>> block_;
   std::set<std::string, std::less<>> of_csi_;
   std::map<std::string, std::string> claims_;

@@ -15,6 +15,17 @@ namespace {
 
 constexpr std::size_t member_bytes_max = 512 << 10;  // lists up to 200 volumes
 
+/// Data whose record cannot be read count as data without a claim.
+void add_replaced_data(protocol::Status& status, os::Storage& storage, const Layout& layout) {
+  const std::string folder = layout.data_dir + protocol::replaced_data_folder;
+  for (const std::string& name : os::empty_on_error(storage.list(folder))) {
+    protocol::ReplacedData data;
+    json::read_fields(read_record(storage, std::format("{}/{}", folder, name)), data);
+    if (name == data.id + ".json" && !data.is_download && storage.exists(data.path))
+      status.disk.replaced.push_back(std::move(data));
+  }
+}
+
 void add_records(protocol::Status& status, os::Storage& storage, const Layout& layout) {
   // A folder that cannot be listed may hold any. The files are copies of known volumes, which
   // report them.
@@ -23,6 +34,7 @@ void add_records(protocol::Status& status, os::Storage& storage, const Layout& l
     if (!name.ends_with(".img"))
       status.disk.orphaned_copies.push_back("replicated-orphans/" + name);
   }
+  add_replaced_data(status, storage, layout);
   status.stalls = protocol::StallRecord::read(storage, layout.data_dir);
   status.damage = node::read_damage(storage, layout.data_dir);
 }

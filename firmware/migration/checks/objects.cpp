@@ -3,6 +3,7 @@
 
 #include "firmware/apiserver/kinds/rows.h"
 #include "firmware/kube/object.h"
+#include "firmware/kube/pods/pod_files.h"
 #include "firmware/kube/validation/unsupported.h"
 #include "firmware/migration/checks/checks.h"
 #include "firmware/migration/objects/charts.h"
@@ -14,9 +15,6 @@
 
 namespace tripod::migration {
 namespace {
-
-/// An emptyDir at one of these holds nothing that its owner would miss.
-constexpr Patterns scratch_paths = "*tmp* *cache* /run /run/* /var/run* /dev/* /var/log*";
 
 class ObjectChecker {
  public:
@@ -231,7 +229,7 @@ class ObjectChecker {
         if (found == volumes.end() || json::get_bool(mount, "readOnly")) continue;
         const json::Value& volume = *found->second;
         const std::string_view path = json::get_string(mount, "mountPath");
-        if (json::find(volume, "emptyDir") != nullptr && !matches_any(scratch_paths, path) &&
+        if (json::find(volume, "emptyDir") != nullptr && !kube::is_scratch_path(path) &&
             json::get_string(volume, "emptyDir", "medium").empty())
           empty_dirs.insert(path);
         if (json::get_string(volume, "hostPath", "path") != "/") continue;

@@ -40,7 +40,8 @@ json::Value GroupCopy::manifest_on(const std::string& node, std::vector<std::str
                                                 .name = transfer_pod_name("export", subject),
                                                 .purpose = "export",
                                                 .image = environment_.image,
-                                                .claims = std::move(claims)});
+                                                .claims = std::move(claims),
+                                                .has_admin = true});
   kube::set_annotation(manifest, folder_annotation, environment_.folder_id);
   json::set(manifest, {"spec", "nodeName"}, json::Value(node));
   json::ensure_array(manifest, {"spec", "tolerations"})

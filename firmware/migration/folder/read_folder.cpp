@@ -7,8 +7,10 @@
 #include "firmware/migration/folder/object_edits.h"
 #include "firmware/protocol/requests/export.h"
 #include "platform/async/sync.h"
+#include "platform/base/encoding/byte_order_mark.h"
 #include "platform/base/hash/sha256.h"
 #include "platform/base/text.h"
+#include "platform/yaml/yaml.h"
 
 namespace tripod::operations {
 namespace {
@@ -36,6 +38,39 @@ Result<Bytes> read_required_file(os::Storage& storage, const std::string& path) 
   auto text = read_regular_file(storage, path);
   if (!text && text.error() == ErrorCode::not_found) return damaged_export(path + " is missing");
   return text;
+}
+
+/// Undoes what an editor or Windows does to a text that it saves again: a byte order mark, UTF-16,
+/// carriage returns, and more or fewer line ends after the last line.
+Bytes as_written(BytesView saved) {
+  const std::string text = decode_by_byte_order_mark(saved).value_or(std::string(saved));
+  Bytes written;
+  for (const std::string_view line : split(text, '\n'))
+    written.append(line.substr(0, line.find_last_not_of('\r') + 1)).append("\n");
+  while (written.ends_with("\n\n")) written.pop_back();
+  return written;
+}
+
+/// Whether it is the exported text with that checksum, as it was written or as it was saved again.
+bool has_checksum(BytesView text, std::string_view digest) {
+  return to_hex(sha256(text)) == digest || to_hex(sha256(as_written(text))) == digest;
+}
+
+/// Comments, quotes and indentation are no edit either.
+bool is_unedited(BytesView text, std::string_view digest) {
+  if (has_checksum(text, digest)) return true;
+  const auto documents = yaml::parse_all(text, {.bytes_max = text.size()});
+  return documents && documents->size() == 1 && documents->front().duplicates.empty() &&
+         to_hex(sha256(yaml::serialize(documents->front().value))) == digest;
+}
+
+/// The records of source.jsonl, without the blanks and empty lines that an editor may have added.
+Bytes compact_records(BytesView text) {
+  Bytes records;
+  for (const std::string_view line : split(text, '\n')) {
+    if (!trim(line).empty()) records.append(trim(line)).append("\n");
+  }
+  return records;
 }
 
 /// Editors and file managers leave hidden files behind.
@@ -83,7 +118,7 @@ Result<ExportFolder> ExportFolder::open_for_import(os::Storage& storage, const s
 
 Result<> ExportFolder::read_index() {
   const std::string path = path_of(export_index_file);
-  auto index = parse_export_index(TRY(read_regular_file(*storage_, path)));
+  auto index = parse_export_index(as_written(TRY(read_regular_file(*storage_, path))));
   if (!index && index.error() == ErrorCode::unsupported) return wrap(path, index.error());
   if (!index) return damaged_export(path + ": " + index.error().message);
   index_ = std::move(*index);
@@ -94,18 +129,22 @@ Result<> ExportFolder::read_index() {
 Result<> ExportFolder::verify_index() const {
   constexpr std::size_t digits = 2 * Sha256::digest_bytes;
   const std::string path = path_of(export_checksums_file);
-  const Bytes text = TRY(read_required_file(*storage_, path));
+  const Bytes text = compact_records(as_written(TRY(read_required_file(*storage_, path))));
   Checksums checksums;
   for (const std::string_view line : split(trim(text), '\n')) {
-    if (line.find("  ") != digits) return damaged_export(path + " has a line without a checksum");
+    if (line.find_first_of(" \t") != digits)
+      return damaged_export(path + " has a line without a checksum");
     std::string_view file = trim(line.substr(digits));
+    if (file.starts_with('*')) file.remove_prefix(1);  // sha256sum on Windows
     if (file.starts_with("./")) file.remove_prefix(2);
-    checksums.emplace(file, line.substr(0, digits));
+    checksums.emplace(file, lower(line.substr(0, digits)));
   }
   const std::string index = path_of(export_index_file);
-  const std::string digest = to_hex(sha256(TRY(read_required_file(*storage_, index))));
-  if (checksums[std::string(export_index_file)] != digest ||
-      checksums[export_source_file] != index_.source_sha256)
+  const std::string& digest = checksums[std::string(export_index_file)];
+  // An editor may also have indented it.
+  if ((!has_checksum(TRY(read_required_file(*storage_, index)), digest) &&
+       !has_checksum(serialize_export_index(index_), digest)) ||
+      !checksums.contains(export_source_file))
     return damaged_export(std::format("{} does not match {}", index, export_checksums_file));
   return {};
 }
@@ -121,7 +160,8 @@ Result<std::vector<std::string>> ExportFolder::unlisted_archives() const {
 }
 
 Result<ExportContents> ExportFolder::read_objects(ExportEdits policy) const {
-  const Bytes source = TRY(read_required_file(*storage_, path_of(export_source_file)));
+  Bytes source = TRY(read_required_file(*storage_, path_of(export_source_file)));
+  if (to_hex(sha256(source)) != index_.source_sha256) source = compact_records(as_written(source));
   if (to_hex(sha256(source)) != index_.source_sha256)
     return damaged_export(path_of(export_source_file) + " does not match its checksum");
   std::set<std::string> unseen;
@@ -146,7 +186,7 @@ Result<ExportContents> ExportFolder::read_objects(ExportEdits policy) const {
     const bool exists = unseen.erase(file) > 0;
     if (exists) {
       Bytes text = TRY(read_regular_file(*storage_, path_of(file)));
-      if (to_hex(sha256(text)) == text_at(record, "sha256")) continue;
+      if (is_unedited(text, text_at(record, "sha256"))) continue;
       edits.texts[path_of(file)] = std::move(text);
     }
     // The plan needs the old nodes and volumes, with or without their files.

@@ -33,7 +33,8 @@ json::Value writer_pod(const Run& run, const ClaimImport& claim) {
                             .name = transfer_pod_name(transfer_purpose, claim.key),
                             .purpose = transfer_purpose,
                             .claims = {std::string(kube::name_of(claim.object->saved))},
-                            .access = ClaimAccess::write});
+                            .access = ClaimAccess::write,
+                            .has_admin = run.archives.at(claim.key).has_admin_attributes});
   kube::set_label(pod, kube::import_hold_key, "true");
   if (claim.host_path.empty() || claim.host_path.starts_with("/dev/")) return pod;
   // The folder of a `local` volume must exist, and a card has no shell to make it.
@@ -45,6 +46,13 @@ json::Value writer_pod(const Run& run, const ClaimImport& claim) {
   json::ensure_array(json::ensure_array(pod, {"spec", "containers"}).front(), {"volumeMounts"})
       .push_back(json::Object{{"name", "folder"}, {"mountPath", "/folder"}, {"readOnly", true}});
   return pod;
+}
+
+/// It runs as root, and may need more. The namespace gets its own level after the claims.
+void admit_transfer_pod(json::Value& name_space, bool is_privileged) {
+  const std::string_view level = kube::label(name_space, enforce_label);
+  if (!level.empty() && level != "privileged")
+    kube::set_label(name_space, enforce_label, is_privileged ? "privileged" : "baseline");
 }
 
 Task<Result<>> upload_through(Run* run, const ClaimImport* claim, TransferPod* pod) {
@@ -62,6 +70,7 @@ Task<Result<>> upload_through(Run* run, const ClaimImport* claim, TransferPod* p
         "its volume {} has files already, which are left alone; --without-data {} starts its pods "
         "with those",
         text_at(stored, "spec", "volumeName"), claim->key);
+  CO_TRY(co_await objects::keep_reclaim_policy(run->client, stored, claim->old_volume));
   CO_TRY(co_await upload_claim(pod, name, run->folder->archive_path(claim->key),
                                run->archives.at(claim->key)));
   CO_TRY(co_await objects::modify_planned(run->client, claim->object, [&](json::Value& object) {
@@ -81,9 +90,13 @@ Task<Result<>> check_claim_data(Run* run) {
     const ArchiveSummary summary = CO_TRY(co_await run->folder->verify_archive(
         run->context, *run->folder->index().find_claim(claim.key)));
     run->archives[claim.key] = summary;
-    const PlannedObject* name_space =
+    PlannedObject* name_space =
         run->plan.find("Namespace", kube::namespace_of(claim.object->saved));
-    if (name_space != nullptr && name_space->is_wanted()) continue;
+    if (name_space != nullptr && name_space->is_wanted()) {
+      admit_transfer_pod(name_space->object,
+                         !claim.host_path.empty() || summary.has_admin_attributes);
+      continue;
+    }
     TransferPod pod(*run->context, run->session, writer_pod(*run, claim));
     if (const Result<> admitted = co_await pod.check_admission(); !admitted)
       run->plan.obstacles.push_back(std::format("{}: {}", objects::identity_of(claim.object->saved),

@@ -4,11 +4,11 @@
 
 #include "firmware/admin/boards/lock.h"
 #include "firmware/apps/model/workloads.h"
-#include "firmware/claims/objects/create.h"
+#include "firmware/claims/objects/executor.h"
+#include "firmware/claims/volumes/room.h"
 #include "firmware/migration/import/run.h"
 #include "firmware/migration/transfer/pod_manifest.h"
 #include "platform/base/text.h"
-#include "platform/boards/replication/layout.h"
 #include "platform/ini/document.h"
 #include "platform/json/items.h"
 
@@ -25,13 +25,11 @@ void add_node(Target& target, const json::Value& object, const Cluster& cluster)
   if (const auto board = std::ranges::find(cluster.boards, kube::name_of(object), &Board::name);
       board != cluster.boards.end()) {
     if (!protocol::may_run_pods(board->role) || board->is_removed) return;
-    const protocol::DiskStatus& disk = board->status.disk;
     node.is_ready = node.is_ready && board->is_ready();
-    // With less room, the kubelet would evict the pods that the files are for.
-    node.room_bytes = static_cast<std::int64_t>(
-        disk.eviction_bytes
-            ? disk.free_bytes - std::min(disk.free_bytes, *disk.eviction_bytes)
-            : boards::replication::room_for_copies(disk.total_bytes, disk.free_bytes));
+    node.room_bytes = std::max<std::int64_t>(room_for_files(*board), 0);
+    node.copy_room_bytes = std::max<std::int64_t>(room_for_copies(*board), 0);
+    if (board->answers() && !board->status.has(protocol::Capability::kept_modes))
+      target.can_keep_modes = false;
   }
   target.nodes.push_back(std::move(node));
 }
@@ -77,16 +75,19 @@ Task<Result<Target>> read_target(Run* run, const Cluster* cluster, const Selecti
 /// Changes nothing.
 Task<Result<>> plan_and_check(Run* run, const Cluster* cluster, const Source* source,
                               Selection selection) {
-  const Target target = CO_TRY(co_await read_target(run, cluster, &selection));
+  Target target = CO_TRY(co_await read_target(run, cluster, &selection));
   Plan& plan = run->plan;
   plan = CO_TRY(make_plan(*source, std::move(selection), target, *run->request));
-  CO_TRY(co_await objects::try_objects(run->session.client(), &target.destination, &plan.objects,
-                                       objects::NotedWarnings::all));
-  const auto quotas = CO_TRY(co_await list_objects(run->client, resources::resource_quotas));
-  for (const json::Value& quota : quotas) {
-    for (const std::string& limit :
-         objects::exceeded_limits(quota, plan.objects, run->context->world.clock.wall_now()))
-      plan.obstacles.push_back(std::format("in {}, {}", kube::namespace_of(quota), limit));
+  add_definitions(*source, target.destination);
+  CO_TRY(co_await objects::check_plan(run->context, run->session, &target.destination, &plan,
+                                      objects::NotedWarnings::all));
+  for (const Board& board : cluster->boards) {
+    std::int64_t bytes = 0;
+    for (const ClaimImport& claim : plan.claims) {
+      if (claim.board == board.name && !claim.has_volume)
+        bytes += std::max(claim.data_bytes, claim.replicated_bytes);
+    }
+    plan.giving_way.add(plan_giving_way(board, bytes));
   }
   const json::Value system =
       CO_TRY(co_await find_object(run->client, resources::namespaces, "", "kube-system"));
@@ -120,7 +121,8 @@ Task<Result<>> import_and_wait(Run* run) {
   }
   // A workload may need a setting that the user gives it during the wait.
   co_await release_lock(run->context);
-  co_return co_await await_workloads(run);
+  co_return co_await objects::await_workloads(run->context, run->client, &run->plan,
+                                              &run->workloads);
 }
 
 Command plan_and_import(Run* run, const Cluster* cluster, const Source* source,

@@ -9,6 +9,8 @@
 namespace tripod::operations::importing {
 namespace {
 
+using objects::WorkloadState;
+
 constexpr std::size_t left_out_names_max = 3;
 
 std::string describe_claim(const ClaimImport& claim) {
@@ -100,11 +102,7 @@ std::string list_notes(const Plan& plan) {
 std::string describe_result(const Run& run) {
   const Plan& plan = run.plan;
   std::string text = list_claims(plan) + list_notes(plan);
-  for (const WorkloadState& state : run.workloads) {
-    if (!state.is_ready)
-      text += std::format("{} is not ready: {}\n", objects::identity_of(state.object->saved),
-                          state.reason);
-  }
+  text += objects::list_unready(run.workloads);
   for (const std::string& error : run.errors) text += std::format("error: {}\n", error);
   if (!run.errors.empty())
     return text +
@@ -171,6 +169,7 @@ operations::Plan describe_plan(const Plan& plan, const ExportIndex& index) {
              "the files that an interrupted import has put into {}, which are unpacked again",
              claim.key))});
   }
+  shown.add(plan.giving_way);
   const auto add_note = [&](const std::string& text) {
     if (!text.empty()) shown.notes.push_back(printable(trim(text)));
   };
@@ -197,19 +196,12 @@ Output report(const Run& run) {
         {"board", claim.board},
         {"message", describe_claim(claim)}});
   }
-  json::Array workloads;
-  for (const WorkloadState& state : run.workloads) {
-    json::Object row = name_fields(*state.object);
-    row["ready"] = state.is_ready;
-    row["reason"] = state.reason;
-    workloads.push_back(std::move(row));
-  }
   json::Object nodes;
   for (const auto& [old, board] : run.plan.boards) nodes[old] = board;
   json::Object result{{"dryRun", is_dry},
                       {"objects", object_rows(run)},
                       {"claims", std::move(claims)},
-                      {"workloads", std::move(workloads)},
+                      {"workloads", objects::workload_rows(run.workloads)},
                       {"nodes", std::move(nodes)},
                       {"settingsCommand", run.plan.settings_command},
                       {"warnings", json::write_fields(run.plan.warnings)},

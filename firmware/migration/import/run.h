@@ -3,17 +3,11 @@
 // Loop thread only.
 
 #include "firmware/claims/objects/discovery.h"
+#include "firmware/claims/objects/readiness.h"
 #include "firmware/migration/folder/export_folder.h"
 #include "firmware/migration/import/plan/plan.h"
 
 namespace tripod::operations::importing {
-
-struct WorkloadState {
-  const PlannedObject* object;
-  std::int64_t wanted_pods = 1;
-  bool is_ready = false;
-  std::string reason = {};  // why not
-};
 
 struct Run {
   Context* context;
@@ -24,7 +18,7 @@ struct Run {
   Plan plan = {};
   std::map<std::string, ArchiveSummary> archives = {};  // that are verified, by claim
   std::vector<std::string> errors = {};
-  std::vector<WorkloadState> workloads = {};
+  objects::WorkloadStates workloads = {};
 };
 
 /// Verifies the archives, and tries the transfer pods by dry runs.
@@ -34,10 +28,8 @@ Task<Result<>> try_transfer_image(Run* run);
 /// The claim exists, and is held. It is released when it has its files.
 Task<Result<>> fill_claim(Run* run, ClaimImport* claim);
 
-/// Stops at the first failure until the workloads exist. It adds later ones to `errors`.
+/// objects::execute_plan() with the folder as its source.
 Task<Result<>> carry_out(Run* run);
-/// Fills in `workloads` with those that were ready in the source. Waits for at most the timeout.
-Task<Result<>> await_workloads(Run* run);
 
 /// What the dry run and the question show. Pure.
 operations::Plan describe_plan(const Plan& plan, const ExportIndex& index);

@@ -9,18 +9,6 @@
 #include "platform/json/items.h"
 
 namespace tripod::migration {
-namespace {
-
-bool has_pod_template(std::string_view api_version, std::string_view kind) {
-  constexpr std::string_view groups[] = {"", "apps", "batch", "extensions"};
-  constexpr std::string_view kinds[] = {"Deployment", "StatefulSet",           "DaemonSet",
-                                        "ReplicaSet", "ReplicationController", "Job",
-                                        "CronJob"};
-  return std::ranges::contains(kinds, kind) &&
-         std::ranges::contains(groups, kube::parse_group_version(api_version).group);
-}
-
-}  // namespace
 
 std::pair<std::string_view, std::string_view> cut(std::string_view text, char separator) {
   const std::size_t at = text.find(separator);
@@ -32,12 +20,6 @@ std::string group_kind_of(const json::Value& object) {
   return kube::kind_of(object).group_kind().to_string();
 }
 
-std::string defined_kind(const json::Value& object) {
-  if (group_kind_of(object) != "CustomResourceDefinition.apiextensions.k8s.io") return {};
-  return std::format("{}.{}", json::get_string(object, "spec", "names", "kind"),
-                     json::get_string(object, "spec", "group"));
-}
-
 std::string object_id(std::string_view group_kind, std::string_view name_space,
                       std::string_view name) {
   return std::format("{}/{}/{}", group_kind, name_space, name);
@@ -45,31 +27,6 @@ std::string object_id(std::string_view group_kind, std::string_view name_space,
 
 std::string object_id(const json::Value& object) {
   return object_id(group_kind_of(object), kube::namespace_of(object), kube::name_of(object));
-}
-
-const json::Value* pod_of(const json::Value& object) {
-  const std::string_view version = json::get_string(object, "apiVersion");
-  const std::string_view kind = json::get_string(object, "kind");
-  if (kind == "Pod" && version == "v1") return &object;
-  if (!has_pod_template(version, kind)) return nullptr;
-  return kind == "CronJob" ? json::find(object, "spec", "jobTemplate", "spec", "template")
-                           : json::find(object, "spec", "template");
-}
-
-bool is_made_by_workload(const json::Value& object) {
-  if (pod_of(object) == nullptr && group_kind_of(object) != "ControllerRevision.apps") return false;
-  const auto controller = kube::controller_of(object);
-  return controller && has_pod_template(controller->api_version, controller->kind);
-}
-
-std::optional<int> ordinal_of_claim(const json::Value& set, std::string_view claim) {
-  for (const json::Value& each : json::items_of(set, "spec", "volumeClaimTemplates")) {
-    const std::string prefix = std::format("{}-{}-", kube::name_of(each), kube::name_of(set));
-    if (!claim.starts_with(prefix)) continue;
-    if (const auto ordinal = to_number<int>(claim.substr(prefix.size())); ordinal >= 0)
-      return ordinal;
-  }
-  return std::nullopt;
 }
 
 bool selects(const json::Object* labels, const json::Value& workload) {

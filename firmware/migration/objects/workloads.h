@@ -8,28 +8,26 @@
 #include <utility>
 #include <vector>
 
+#include "firmware/claims/objects/workloads.h"
 #include "platform/json/json.h"
 
 namespace tripod::migration {
+
+using operations::objects::defined_kind;
+using operations::objects::is_made_by_workload;
+using operations::objects::ordinal_of_claim;
+using operations::objects::pod_of;
 
 /// What stands before and after the first separator. Without one, the second part is empty.
 std::pair<std::string_view, std::string_view> cut(std::string_view text, char separator);
 
 /// "Deployment.apps", or "Secret".
 std::string group_kind_of(const json::Value& object);
-/// The group and kind that a CustomResourceDefinition defines. Empty for any other object.
-std::string defined_kind(const json::Value& object);
 /// "Deployment.apps/shop/web", or "Namespace//shop".
 std::string object_id(std::string_view group_kind, std::string_view name_space,
                       std::string_view name);
 std::string object_id(const json::Value& object);
 
-/// The pod's template, or the Pod itself. Null if the object is no workload.
-const json::Value* pod_of(const json::Value& object);
-/// Whether a built-in workload has made it, as a Deployment makes ReplicaSets.
-bool is_made_by_workload(const json::Value& object);
-/// The ordinal of the pod for which a StatefulSet makes the claim of that name.
-std::optional<int> ordinal_of_claim(const json::Value& set, std::string_view claim);
 /// Whether the workload's pods have all these labels. No labels select nothing.
 bool selects(const json::Object* labels, const json::Value& workload);
 /// The image's name without tag and digest.

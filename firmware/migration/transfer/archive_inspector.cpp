@@ -93,6 +93,11 @@ Result<> ArchiveInspector::on_member(archive::Member member) {
   if (member.is_sparse || member.size_bytes > ustar_size_max ||
       std::max(member.user, member.group) > ustar_id_max)
     counts_.needs_gnu_tar = true;
+  for (const auto& [name, value] : member.attributes) {
+    if (name.starts_with("trusted.") ||
+        (name.starts_with("security.") && name != "security.capability"))
+      counts_.has_admin_attributes = true;
+  }
   return {};
 }
 

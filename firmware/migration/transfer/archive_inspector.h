@@ -18,7 +18,8 @@ struct ArchiveSummary {
   std::uint64_t unpacked_bytes = 0;  // in blocks of 4 KiB, without the holes of sparse files
   std::uint64_t files = 0;           // all members but folders
   std::uint64_t folders = 0;
-  bool needs_gnu_tar = false;  // busybox would unpack wrong content or owners
+  bool needs_gnu_tar = false;         // busybox would unpack wrong content or owners
+  bool has_admin_attributes = false;  // extended ones that only CAP_SYS_ADMIN may set
 
   friend bool operator==(const ArchiveSummary&, const ArchiveSummary&) = default;
 };

@@ -32,10 +32,14 @@ if [ -d lost+found ] && [ ! -h lost+found ] && [ -z "$(ls -A lost+found 2>/dev/n
 fi
 )sh";
 
-// SELinux labels and the attributes of file systems belong to the node.
+// The labels of security modules and the attributes of file systems belong to the node.
 constexpr std::string_view gnu_tar_command =
     "tar --blocking-factor=128 --numeric-owner --xattrs --xattrs-include='user.*' "
-    "--xattrs-include=security.capability --xattrs-include='system.posix_acl_*'";
+    "--xattrs-include='security.*' --xattrs-include='trusted.*' "
+    "--xattrs-include='system.posix_acl_*' --xattrs-exclude=security.selinux "
+    "--xattrs-exclude='security.SMACK64*' --xattrs-exclude=security.ima "
+    "--xattrs-exclude=security.evm --xattrs-exclude='trusted.SGI_ACL_*' "
+    "--xattrs-exclude='trusted.tripod.*'";
 
 // The same files must give the same bytes. Later sparse formats put tar's process id into names.
 constexpr std::string_view gnu_tar_create_options =

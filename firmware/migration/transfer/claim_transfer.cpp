@@ -121,7 +121,7 @@ class MountedClaim {
       co_return fail(ErrorCode::unavailable, "the archive's checksum differs from that in the pod");
     context_.progress(title_ + ": reading the archive back");
     CO_TRY(co_await file.commit(std::move(path)));
-    std::vector<std::string> losses = warn_of_losses(outcome);
+    std::vector<std::string> losses = warn_of_losses(outcome, true);
     if (options.losses != nullptr) *options.losses = std::move(losses);
     co_return archive;
   }
@@ -152,7 +152,7 @@ class MountedClaim {
           std::format("the checksum in the pod differs from that of {}; run the command again",
                       path));
     }
-    warn_of_losses(outcome);
+    warn_of_losses(outcome, archive.has_admin_attributes);
     co_return Result<>{};
   }
 
@@ -199,13 +199,17 @@ class MountedClaim {
                             join_last_lines(std::span(lines).first(lines.size() - 1))};
   }
 
-  std::vector<std::string> warn_of_losses(const ScriptOutcome& outcome) const {
+  std::vector<std::string> warn_of_losses(const ScriptOutcome& outcome, bool needs_admin) const {
     std::vector<std::string> losses;
     if (!outcome.warnings.empty()) losses.push_back(printable(outcome.warnings));
     if (!pod_.tools().has_gnu_tar) {
       losses.emplace_back(
           "the image has no GNU tar, so extended attributes, ACLs, the holes of sparse files, "
           "the owners of symbolic links and exact times were not copied");
+    } else if (needs_admin && !has_admin_capability(pod_.object())) {
+      losses.emplace_back(
+          "the cluster allows the transfer pod no SYS_ADMIN, so it cannot read extended attributes "
+          "named trusted.*, nor set those or security.*; few applications have them");
     }
     for (const std::string& loss : losses) context_.warn(std::format("{}: {}", title_, loss));
     return losses;

@@ -41,6 +41,8 @@ constexpr std::string_view transfer_pod_template = R"({
   }
 })";
 
+constexpr std::string_view admin_capability = "SYS_ADMIN";
+
 struct TransferResource {
   std::string_view name;
   std::string_view request;
@@ -91,6 +93,7 @@ json::Value transfer_pod_manifest(const TransferPodOptions& options) {
   json::Array& capabilities =
       json::ensure_array(container, {"securityContext", "capabilities", "add"});
   capabilities.emplace_back("DAC_OVERRIDE");
+  if (options.has_admin) capabilities.emplace_back(admin_capability);
   if (writes) capabilities.insert(capabilities.end(), {"CHOWN", "FOWNER", "FSETID", "SETFCAP"});
   for (std::size_t index = 0; index < options.claims.size(); ++index) {
     const std::string name = std::format("claim-{}", index);
@@ -103,6 +106,18 @@ json::Value transfer_pod_manifest(const TransferPodOptions& options) {
         .push_back(json::Object{{"name", name}, {"mountPath", "/" + name}, {"readOnly", !writes}});
   }
   return pod;
+}
+
+bool has_admin_capability(const json::Value& pod) {
+  return std::ranges::contains(json::items_of(json::items_of(pod, "spec", "containers").front(),
+                                              "securityContext", "capabilities", "add"),
+                               admin_capability, json::as_string);
+}
+
+void drop_admin_capability(json::Value& pod) {
+  json::Array& added =
+      json::ensure_array(transfer_container_of(pod), {"securityContext", "capabilities", "add"});
+  added.erase(std::ranges::find(added, admin_capability, json::as_string));
 }
 
 std::string claim_mount_path(const json::Value& pod, std::string_view claim) {

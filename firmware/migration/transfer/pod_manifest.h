@@ -27,14 +27,20 @@ struct TransferPodOptions {
   std::string image{default_transfer_image};
   std::vector<std::string> claims = {};
   ClaimAccess access = ClaimAccess::read;
+  /// For the extended attributes trusted.* and security.*. A pod that is refused goes without it.
+  bool has_admin = false;
 };
 
 /// "tripod-export-1a2b3c4d5e6f7a8b". The same arguments give the same name.
 std::string transfer_pod_name(std::string_view purpose, std::string_view subject);
 
-/// With claims, the pod runs as root and meets the Pod Security level `baseline`. Without, it meets
-/// `restricted`. The caller may add labels and rules for scheduling, and change security contexts.
+/// With claims, the pod runs as root and meets the Pod Security level `baseline`, unless it
+/// `has_admin`. Without, it meets `restricted`. The caller may add labels and rules for scheduling,
+/// and change security contexts.
 json::Value transfer_pod_manifest(const TransferPodOptions& options);
+
+bool has_admin_capability(const json::Value& pod);
+void drop_admin_capability(json::Value& pod);
 
 /// Where a transfer pod has mounted the claim. Empty if it has not.
 std::string claim_mount_path(const json::Value& pod, std::string_view claim);

@@ -89,6 +89,11 @@ Task<Result<json::Value>> TransferPod::submit(kube::Client client) {
     created = co_await client.create(resources::pods, name_space, manifest_);
     if (created) co_return created;
   }
+  if (has_admin_capability(manifest_)) {
+    drop_admin_capability(manifest_);
+    created = co_await client.create(resources::pods, name_space, manifest_);
+    if (created || created.error() != ErrorCode::denied) co_return created;
+  }
   constexpr std::string_view level = "pod-security.kubernetes.io/enforce";
   const auto space = co_await client.get(resources::namespaces, "", name_space);
   if (space && kube::label(*space, level) == "restricted") {

@@ -167,13 +167,10 @@ std::vector<std::pair<std::string, std::string>> section_values(const Config& co
 }
 
 std::optional<std::uint64_t> disk_eviction_bytes(const Config& config, std::uint64_t disk_bytes) {
-  std::optional<std::uint64_t> bytes;
-  const auto thresholds = kubelet::parse_thresholds(config.kubelet.options.eviction_hard)
-                              .value_or(kubelet::Thresholds());
-  for (const auto& [signal, threshold] : thresholds) {
-    if (signal == "nodefs.available") bytes = std::max(bytes.value_or(0), threshold.of(disk_bytes));
-  }
-  return bytes;
+  return kubelet::given_disk_threshold(
+      kubelet::parse_thresholds(config.kubelet.options.eviction_hard)
+          .value_or(kubelet::Thresholds()),
+      disk_bytes);
 }
 
 Result<Config> load_config(BytesView text, const std::string& file,

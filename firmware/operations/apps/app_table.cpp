@@ -80,9 +80,12 @@ std::string format_app(const apps::App& app) {
   for (const apps::ClaimSummary& claim : app.claims)
     claims.push_back(
         {claim.name, claim.storage_class, join(claim.boards, ","), backup_cell(claim.backup)});
+  Table files{{"POD", "FILES OUTSIDE CLAIMS"}};
+  for (const kube::PodFiles& each : app.files)
+    files.push_back({std::string(kube::split_key(each.pod).second), apps::describe_files(each)});
   std::string text = app_overview({app});
   if (app.addresses.size() > 1) text += "\nADDRESSES\n" + join(app.addresses, "\n") + "\n";
-  for (const Table* table : {&pods, &claims}) {
+  for (const Table* table : {&pods, &claims, &files}) {
     if (table->size() > 1) text += "\n" + format_table(*table);
   }
   return printable(text + explain_failures(app, app.failures));

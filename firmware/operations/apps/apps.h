@@ -14,6 +14,8 @@ Task<Result<json::Value>> load_apps(Context* context, Cluster cluster);
 struct PauseNotice {
   Plan plan;           // the pauses of applications, or a note; the caller may add to it
   json::Value pauses;  // the same, as release 0.4.0 lists them; null if they are not known
+  /// The applications that lose files, without those whose owner has accepted that.
+  std::vector<std::string> losers = {};
 
   /// dry_run_output() with the key "pauses".
   Output as_dry_run() const;
@@ -21,6 +23,10 @@ struct PauseNotice {
 /// For those boards going down in turn. If the API does not answer within seconds, it says so.
 Task<PauseNotice> foresee_pauses(Context* context, const Cluster* cluster,
                                  std::vector<std::string> boards, Drain mode);
+
+/// For an operation that needs no answer. If an application loses files, a person is asked, and a
+/// script gets a warning.
+Task<Result<>> announce_pauses(Context* context, PauseNotice notice);
 
 /// Followed by drain/BOARD or restart/BOARD. Without BOARD, all boards are meant.
 inline constexpr std::string_view pauses_path = "/api/pauses/";

@@ -1,6 +1,9 @@
 // Which applications pause while boards are restarted or switched off.
 
 #include "firmware/apps/assess.h"
+#include "firmware/apps/model/workloads.h"
+#include "firmware/claims/volumes/pod_files.h"
+#include "firmware/controllers/nodes/failover.h"
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/apps/snapshot_reader.h"
 #include "platform/async/sync.h"
@@ -38,12 +41,59 @@ Plan plan_pauses(std::vector<apps::Pause> pauses) {
   return plan;
 }
 
+bool moves_away(const std::vector<apps::Pause>& pauses, const apps::App& app) {
+  return std::ranges::any_of(pauses, [&](const apps::Pause& pause) {
+    return std::tie(pause.name_space, pause.kind, pause.name) ==
+               std::tie(app.name_space, app.kind, app.name) &&
+           pause.length != apps::Pause::Length::until_back;
+  });
+}
+
+/// Without a drain, a pod is still replaced if it fails over while its board is off.
+PauseNotice make_notice(const apps::Snapshot& snapshot, const std::vector<std::string>& boards,
+                        bool drains) {
+  const auto pauses =
+      apps::predict_pauses(snapshot, boards, drains ? apps::Outage::drain : apps::Outage::restart);
+  PauseNotice notice{plan_pauses(pauses), json::write_fields(pauses)};
+  std::vector<kube::ObjectPtr> objects;
+  std::vector<EndingPod> all;
+  for (const apps::Workload& workload : apps::read_workloads(snapshot)) {
+    const apps::App& app = workload.summary;
+    std::vector<EndingPod> ending;
+    for (const apps::PodSummary& pod : app.pods) {
+      if (!std::ranges::contains(boards, pod.board)) continue;
+      kube::ObjectPtr object = snapshot.find(resources::pods, app.name_space, pod.name);
+      if (!object) continue;
+      ending.push_back(
+          {&*object, controllers::is_drained(*object) && (drains || moves_away(pauses, app))});
+      objects.push_back(std::move(object));
+    }
+    if (app.accepted_risk != apps::Verdict::loses_data &&
+        !plan_pod_file_losses(snapshot.pod_files, ending).losses.empty())
+      notice.losers.push_back(printable(kube::make_key(app.name_space, app.name)));
+    all.insert(all.end(), ending.begin(), ending.end());
+  }
+  notice.plan.add(plan_pod_file_losses(snapshot.pod_files, all));
+  return notice;
+}
+
+std::vector<Remedy> remedies_for(const std::vector<std::string>& losers) {
+  std::vector<Remedy> remedies;
+  remedies.reserve(losers.size());
+  for (const std::string& app : losers)
+    remedies.push_back(
+        remedy::ready_to_run(protocol::AcceptRisk{app, "loses-data"}, "accept the risk of " + app)
+            .after("if you do not need those files"));
+  return remedies;
+}
+
 }  // namespace
 
 Output PauseNotice::as_dry_run() const {
   Output output = dry_run_output(plan);
   output.text += "Nothing was changed.\n";
   json::set(output.json, {"pauses"}, pauses);
+  output.remedies = remedies_for(losers);
   return output;
 }
 
@@ -61,11 +111,19 @@ Task<PauseNotice> foresee_pauses(Context* context, const Cluster* cluster,
       mode == Drain::evict && std::ranges::all_of(boards, [&](const std::string& name) {
         return cluster->find(name).value_or(Board()).is_ready();
       });
-  const auto pauses = co_await async::run_on(context->world.storage_lane, [&] {
-    return apps::predict_pauses(*snapshot, boards,
-                                drains ? apps::Outage::drain : apps::Outage::restart);
-  });
-  co_return PauseNotice{plan_pauses(pauses), json::write_fields(pauses)};
+  co_return co_await async::run_on(context->world.storage_lane,
+                                   [&] { return make_notice(*snapshot, boards, drains); });
+}
+
+Task<Result<>> announce_pauses(Context* context, PauseNotice notice) {
+  if (!notice.losers.empty() && context->console.is_interactive())
+    co_return explain({.remedies = remedies_for(notice.losers)},
+                      co_await context->confirm(std::move(notice.plan)));
+  context->announce(notice.plan);
+  if (!notice.losers.empty())
+    context->warn("this erases files of " + join(notice.losers, ", "),
+                  {.remedies = remedies_for(notice.losers)});
+  co_return Result<>{};
 }
 
 Task<Result<json::Value>> load_pauses(Context* context, Cluster cluster, std::string path) {
@@ -80,7 +138,9 @@ Task<Result<json::Value>> load_pauses(Context* context, Cluster cluster, std::st
   }
   const PauseNotice notice = co_await foresee_pauses(context, &cluster, std::move(boards),
                                                      drains ? Drain::evict : Drain::skip);
-  co_return json::Object{{"message", notice.plan.text()}, {"pauses", notice.pauses}};
+  co_return json::Object{{"message", notice.plan.text()},
+                         {"pauses", notice.pauses},
+                         {"losses", json::write_fields(notice.plan.losses)}};
 }
 
 }  // namespace tripod::operations

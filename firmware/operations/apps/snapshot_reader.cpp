@@ -2,6 +2,7 @@
 
 #include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/backup/stored_backup.h"
+#include "firmware/claims/volumes/pod_files.h"
 #include "firmware/kube/client/pager.h"
 #include "firmware/scheduler/configuration.h"
 #include "platform/async/sync.h"
@@ -59,7 +60,7 @@ Task<Result<>> read_members_settings(Context* context, const Cluster* cluster,
 }
 
 /// Less the metadata that a copy of every volume would take.
-std::int64_t room_for_copies(const Board& board) {
+std::int64_t room_for_more_copies(const Board& board) {
   namespace replication = boards::replication;
   const protocol::DiskStatus& disk = board.status.disk;
   const std::int64_t volumes =
@@ -84,9 +85,10 @@ Task<Result<apps::Snapshot>> read_app_snapshot(Context* context, const Cluster* 
   snapshot.now = context->world.clock.wall_now();
   snapshot.time_of_backup = time_in_backup_name;
   for (const Board& board : cluster->boards)
-    snapshot.spare_bytes[board.name] = room_for_copies(board);
+    snapshot.spare_bytes[board.name] = room_for_more_copies(board);
   CO_TRY(co_await read_members_settings(context, cluster, &snapshot));
   CO_TRY(co_await list_into_snapshot(session.client(), &snapshot));
+  snapshot.pod_files = co_await read_pod_files(context, cluster);
   co_return snapshot;
 }
 

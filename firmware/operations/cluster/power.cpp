@@ -4,6 +4,7 @@
 
 #include "firmware/admin/boards/lock.h"
 #include "firmware/claims/volumes/inventory.h"
+#include "firmware/claims/volumes/pod_files.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/cluster/drain.h"
@@ -195,7 +196,7 @@ Command reboot(Context* context, protocol::Reboot request) {
     const PauseNotice notice = CO_TRY(co_await complete_power_plan(
         context, &cluster, plan, boards, request.drain, request.overrides));
     if (request.dry_run) co_return notice.as_dry_run();
-    context->announce(notice.plan);
+    CO_TRY(co_await announce_pauses(context, notice));
   }
   context->console.expect_steps(2 * boards.size());
   std::vector<std::string> names;
@@ -224,6 +225,7 @@ Command shutdown(Context* context, protocol::Shutdown request) {
   if (request.all) {
     warn_of_absent_boards(*context, cluster);
     notice.plan = plan_shutdown_of_all(boards);
+    notice.plan.add(plan_container_file_losses(co_await read_pod_files(context, &cluster)));
   } else {
     const Plan plan = CO_TRY(plan_shutdown(cluster, boards[0], request.overrides));
     notice = CO_TRY(co_await complete_power_plan(context, &cluster, plan, boards, request.drain,

@@ -432,7 +432,7 @@ Command update_boards(Context* context, protocol::Update request) {
   CO_TRY(check_spare_votes(request.overrides, cluster, servers));
   if (request.dry_run) co_return co_await dry_run_update(context, &cluster, &source, servers);
   if (context->checkpoint.recall("update").is_null())
-    context->announce((co_await foresee_update(context, &cluster, servers)).plan);
+    CO_TRY(co_await announce_pauses(context, co_await foresee_update(context, &cluster, servers)));
   Targets targets;
   CO_TRY(targets.open(*context, servers));
   json::Value notes;

@@ -1,14 +1,14 @@
-// `tripod volume list`, `restore` and `promote`.
+// `tripod volume list`, `restore`, `undo` and `promote`.
 
 #include "firmware/operations/volumes/class_change/commands.h"
 
 #include <algorithm>
 
 #include "firmware/admin/boards/lock.h"
+#include "firmware/backup/restore/replacement.h"
 #include "firmware/backup/restore/restore_claim.h"
 #include "firmware/backup/restore/source.h"
 #include "firmware/backup/volume_transfer.h"
-#include "firmware/claims/volumes/claim_pause.h"
 #include "firmware/claims/volumes/volume_plans.h"
 #include "firmware/operations/operations.h"
 
@@ -32,6 +32,7 @@ Command volume_list(Context* context, protocol::ListVolumes) {
   Output output{table + (notes.empty() ? "" : "\n" + notes), std::move(list)};
   if (const Result<> added = co_await add_class_changes(context, &cluster, &output); !added)
     context->warn("the old data of claims cannot be listed: " + added.error().message);
+  add_replaced_data(cluster, output);
   co_return output;
 }
 
@@ -59,23 +60,30 @@ Command volume_restore(Context* context, protocol::RestoreVolume request) {
   const bool is_same = std::ranges::contains(index, volume.name, &SavedVolume::name);
   const SavedVolume saved =
       CO_TRY(find_saved(index, request.from.value_or(is_same ? volume.name : volume.claim)));
-  const ClaimPause pause(context, cluster, volume.claim, request.stop_pods);
-  ClaimRestoreFacts facts{.claim = volume.claim,
-                          .holds_are_known = check_holds_are_known(cluster),
-                          .saved_claim = saved.claim,
+  Replacement replacement(context, &cluster, volume.claim, request.stop_pods);
+  ClaimRestoreFacts facts{.saved_claim = saved.claim,
                           .time = to_rfc3339(time),
                           .saved_bytes = saved.size_bytes,
+                          .caveat = caveat_of(saved),
                           .volume = volume};
-  facts.pods = CO_TRY(co_await pause.list_pods());
+  CO_TRY(co_await replacement.observe(&facts));
   const Plan plan = CO_TRY(plan_claim_restore(facts, request));
   if (request.dry_run) co_return dry_run_output(plan);
   CO_TRY(co_await context->confirm(plan));
   // While a large file was checked, the boards may have taken this command for dead.
   CO_TRY(co_await renew_lock(context));
-  const std::string board =
-      CO_TRY(co_await pause.during(import_volume(context, &listing, volume, &reader, saved)));
-  co_return Output{std::format("{} is restored on {}\n", volume.claim, board),
-                   json::Object{{"claim", volume.claim}, {"name", volume.name}, {"board", board}}};
+  const std::string board = CO_TRY(
+      co_await replacement.import(&listing, volume, import_of_file(context, &reader, saved)));
+  co_return co_await replacement.finish(
+      {std::format("{} is restored on {}\n", volume.claim, board),
+       json::Object{{"claim", volume.claim}, {"name", volume.name}, {"board", board}}});
+}
+
+Command volume_undo(Context* context, protocol::UndoVolume request) {
+  context->begin_step("Looking for the replaced data");
+  const Cluster cluster = CO_TRY(co_await find_or_lock_cluster(context, request.dry_run));
+  CO_TRY(co_await check_no_class_change(context, &cluster, request.claim));
+  co_return co_await undo_one_claim(context, cluster, &request);
 }
 
 Command volume_promote(Context* context, protocol::PromoteVolume request) {

@@ -122,7 +122,8 @@ struct Restore {
 
 struct ListVolumes {
   static constexpr std::string_view command = "volume list";
-  static constexpr std::string_view summary = "List the replicated volumes and their copies.";
+  static constexpr std::string_view summary =
+      "List the replicated volumes, and the data that restores have replaced.";
   static constexpr std::string_view example = "tripod volume list";
 
   CommonOptions common = {};
@@ -164,6 +165,32 @@ struct RestoreVolume {
                trait::console);
     visit.flag("backup", "NAME", &self.backup, help::chosen_backup, trait::console);
     TargetOptions::fields(self.target, visit, trait::console);
+    visit.flag("dry-run", &self.dry_run, help::dry_run);
+    CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
+  }
+};
+
+struct UndoVolume {
+  static constexpr std::string_view command = "volume undo";
+  static constexpr std::string_view summary =
+      "Give a claim the data back that a restore has replaced.";
+  static constexpr std::string_view example = "tripod volume undo shop/db --stop-pods";
+
+  std::string claim = {};
+  std::optional<std::string> id = {};
+  bool stop_pods = {};
+  bool dry_run = {};
+  CommonOptions common = {};
+
+  static void fields(auto& self, auto visit) {
+    visit.argument("NAMESPACE/CLAIM", &self.claim, "Undo a restore of this claim.", trait::console);
+    visit.flag("id", "ID", &self.id,
+               "Take the data with this id in `volume list`. The default is those that were "
+               "replaced last.",
+               trait::console);
+    visit.flag("stop-pods", &self.stop_pods,
+               "Delete the pods that use the claim, and let their successors wait for the data.",
+               trait::console);
     visit.flag("dry-run", &self.dry_run, help::dry_run);
     CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }

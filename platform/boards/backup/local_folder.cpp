@@ -33,6 +33,12 @@ Result<bool> is_bound_anywhere(const std::string& path) {
   return false;
 }
 
+Result<> sync_file_system(const std::string& folder) {
+  const Descriptor opened = TRY(open_file(folder, O_RDONLY | O_DIRECTORY));
+  if (::syncfs(opened.get()) != 0) return os_failure("syncing " + folder);
+  return {};
+}
+
 Result<> swap_in_folder(const std::string& staged, const std::string& path,
                         const std::function<Result<>()>& last_check) {
   const Descriptor folder = TRY(open_file(staged, O_RDONLY | O_DIRECTORY));

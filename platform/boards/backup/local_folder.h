@@ -16,6 +16,9 @@ Result<> bind_for_reading(const std::string& folder, const std::string& point);
 /// sees it.
 Result<bool> is_bound_anywhere(const std::string& path);
 
+/// Writes all of the file system that has that folder to the disk.
+Result<> sync_file_system(const std::string& folder);
+
 /// Puts the folder `staged` in the place of `path`, in one step that survives a power cut. If there
 /// was a folder, it is at `staged` afterwards. `last_check` runs between the sync, which may take
 /// long, and that step.

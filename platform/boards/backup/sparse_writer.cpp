@@ -1,10 +1,74 @@
 #include "platform/boards/backup/sparse_writer.h"
 
 #include <fcntl.h>
+#include <fts.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
+#include <map>
+#include <memory>
+
 namespace tripod::boards {
+namespace {
+
+constexpr off_t dug_file_bytes_min = 64 << 10;
+constexpr std::size_t dug_piece_bytes = 1 << 20;
+
+Result<std::multimap<blkcnt_t, std::string, std::greater<>>> large_files_below(std::string folder) {
+  char* const roots[] = {folder.data(), nullptr};
+  const std::unique_ptr<FTS, int (*)(FTS*)> walk(
+      ::fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, nullptr),
+      [](FTS* each) { return ::fts_close(each); });
+  if (!walk) return os_failure("listing " + folder);
+  std::multimap<blkcnt_t, std::string, std::greater<>> files;
+  while (const FTSENT* entry = ::fts_read(walk.get())) {
+    if (entry->fts_info == FTS_F && entry->fts_statp->st_blocks * 512 >= dug_file_bytes_min)
+      files.emplace(entry->fts_statp->st_blocks, entry->fts_path);
+  }
+  return files;
+}
+
+/// Returns the bytes that it has freed. A file system without holes frees none.
+Result<std::int64_t> dig_file(const std::string& path, const std::function<void()>& on_progress) {
+  constexpr std::size_t block = SparseWriter::block_bytes;
+  const Result<Descriptor> file = open_file(path, O_RDWR | O_NOFOLLOW);
+  struct stat before{};
+  // A change of its content would take a file's capabilities away.
+  if (!file || ::fstat(file->get(), &before) != 0 ||
+      ::fgetxattr(file->get(), "security.capability", nullptr, 0) >= 0)
+    return 0;
+  for (off_t at = 0; (at = ::lseek(file->get(), at, SEEK_DATA)) >= 0; on_progress()) {
+    const Bytes piece = TRY(read_at(file->get(), static_cast<std::uint64_t>(at), dug_piece_bytes));
+    if (piece.empty()) break;
+    for (std::size_t start = 0; start + block <= piece.size();) {
+      const std::size_t end =
+          std::min(piece.find_first_not_of('\0', start), piece.size()) / block * block;
+      if (end > start)
+        ::fallocate(file->get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                    at + static_cast<off_t>(start), static_cast<off_t>(end - start));
+      start = end + block;
+    }
+    at += static_cast<off_t>(piece.size());
+  }
+  const timespec times[] = {before.st_atim, before.st_mtim};
+  struct stat after{};
+  if (::fchmod(file->get(), before.st_mode & 07777) != 0 || ::futimens(file->get(), times) != 0 ||
+      ::fstat(file->get(), &after) != 0)
+    return os_failure("making holes in " + path);
+  return (before.st_blocks - after.st_blocks) * 512;
+}
+
+}  // namespace
+
+Result<> dig_holes(const std::string& folder, std::int64_t bytes,
+                   const std::function<void()>& on_progress) {
+  const auto files = TRY(large_files_below(folder));
+  for (const auto& [blocks, path] : files) {
+    if (bytes > 0) bytes -= TRY(dig_file(path, on_progress));
+  }
+  return {};
+}
 
 Result<SparseWriter> SparseWriter::create(const std::string& path) {
   return SparseWriter(TRY(open_file(path, O_WRONLY | O_CREAT | O_EXCL)));

@@ -67,6 +67,37 @@ Level read_level(int folder, dev_t device, os::FolderUse& use, std::size_t& unvi
   return level;
 }
 
+struct FileSampler {
+  static constexpr int sample_depth_max = 32;
+
+  bool (*is_skipped)(std::string_view);
+  std::size_t entries_left;
+  os::FileSample sample = {};
+
+  /// A folder's own files come before those of its folders.
+  void visit(const Descriptor& folder, int depth) {
+    std::vector<std::string> below;
+    std::ignore = linux_os::read_folder(folder.get(), ".", [&](const linux_os::FolderEntry& entry) {
+      if (entries_left == 0) sample.has_more = true;
+      if (entries_left == 0) return false;
+      --entries_left;
+      struct stat facts{};
+      if (is_skipped(entry.name) || is_mount_root(folder.get(), entry.name) ||
+          ::fstatat(folder.get(), entry.name, &facts, AT_SYMLINK_NOFOLLOW) != 0)
+        return true;
+      if (S_ISDIR(facts.st_mode) && depth < sample_depth_max) below.emplace_back(entry.name);
+      const auto changed = std::chrono::seconds(facts.st_ctim.tv_sec) +
+                           std::chrono::microseconds(facts.st_ctim.tv_nsec / 1000);
+      if (S_ISREG(facts.st_mode))
+        sample.files.push_back({static_cast<std::uint64_t>(facts.st_size), WallTime(changed)});
+      return true;
+    });
+    for (const std::string& name : below) {
+      if (const Descriptor inner = open_folder(folder.get(), name.c_str())) visit(inner, depth + 1);
+    }
+  }
+};
+
 /// The numbers of a line that has blanks between them.
 std::vector<std::uint64_t> numbers_in(std::string_view line) {
   std::vector<std::uint64_t> numbers;
@@ -115,6 +146,19 @@ os::FolderUse PodGround::folder_use(const std::string& folder) {
     // The folder was moved meanwhile. The next measurement finds it.
     if (::fstat(here.get(), &facts) != 0 || facts.st_ino != way.back().number) return use;
   }
+}
+
+os::FileSample PodGround::sample_files(const std::string& root, const std::string& path,
+                                       bool (*is_skipped)(std::string_view),
+                                       std::size_t entries_max) {
+  Descriptor folder = open_folder(AT_FDCWD, root.c_str());
+  for (const std::string_view name : split(path, '/')) {
+    if (!folder || name == "..") return {};
+    if (!name.empty()) folder = open_folder(folder.get(), std::string(name).c_str());
+  }
+  FileSampler sampler{is_skipped, entries_max};
+  if (folder) sampler.visit(folder, 0);
+  return sampler.sample;
 }
 
 os::DiskFacts PodGround::disk(const std::string& path) {

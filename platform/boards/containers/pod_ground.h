@@ -48,6 +48,9 @@ class PodGround final : public os::PodGround {
   std::vector<os::DeviceFile> devices() override;
   Result<os::DeviceFile> device_at(const std::string& path) override;
   os::FolderUse folder_use(const std::string& folder) override;
+  os::FileSample sample_files(const std::string& root, const std::string& path,
+                              bool (*is_skipped)(std::string_view),
+                              std::size_t entries_max) override;
   os::DiskFacts disk(const std::string& path) override;
 };
 

@@ -257,13 +257,6 @@ Result<> PodGround::clone_volume(const std::string& source, const std::string& p
   if (TRY(os::empty_if_missing(names_in(path))).empty()) {
     TRY(make_folder(parent, 0700, {}));
     TRY(remove_tree(partial));
-    const os::DiskFacts room = disk(parent);
-    if (const std::uint64_t bytes = folder_use(source).bytes;
-        bytes + room.total_bytes / 20 > room.free_bytes) {
-      return fail(
-          ErrorCode::no_space,
-          std::format("a copy of {} MiB would leave less than 5 % of the disk free", bytes >> 20));
-    }
     Result<> copied = copy_unchanged(source, partial);
     if (copied && ::rename(partial.c_str(), path.c_str()) != 0)
       copied = os_failure("making " + path);

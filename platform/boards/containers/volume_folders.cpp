@@ -67,7 +67,10 @@ Result<> PodGround::create_volume(const std::string& path) {
 }
 
 Result<> PodGround::delete_volume(const std::string& path) {
-  TRY(remove_tree(path));
+  // From the rename on, nothing can put a half deleted folder to use.
+  const std::string doomed = path + ".deleting";
+  TRY(remove_tree(doomed));
+  TRY(remove_tree(::rename(path.c_str(), doomed.c_str()) == 0 ? doomed : path));
   ::rmdir(path.substr(0, path.rfind('/')).c_str());
   return {};
 }

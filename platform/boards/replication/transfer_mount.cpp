@@ -2,15 +2,19 @@
 
 #include <fcntl.h>
 #include <fts.h>
+#include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <ctime>
+#include <format>
 #include <memory>
 
 #include "platform/boards/disk/loop_mount.h"
 #include "platform/boards/replication/file_system.h"
+#include "platform/boards/replication/mapper.h"
+#include "platform/boards/replication/notes.h"
 #include "platform/boards/system/mounts.h"
 #include "platform/os/replicas.h"
 
@@ -58,7 +62,28 @@ Result<> mark_unsettled_files(const Layout& layout, std::string point) {
   return errno == 0 ? Result<>() : os_failure("listing the snapshot");
 }
 
+/// The storage agent's jobs take the same lock.
+Result<Descriptor> lock_volume(const Layout& layout) {
+  Descriptor lock = TRY(open_file(layout.run_path("lock"), O_RDONLY));
+  if (::flock(lock.get(), LOCK_EX) != 0) return os_failure("locking " + layout.volume);
+  return lock;
+}
+
+std::string kept_path(const Layout& layout, std::int64_t copy) {
+  return std::format("{}/{}.{}.replaced.img", layout.orphans(), layout.volume, copy);
+}
+
 }  // namespace
+
+Result<> release_snapshot(const Layout& layout) {
+  const Descriptor lock = TRY(lock_volume(layout));
+  return drop_snapshot(layout);
+}
+
+Result<> retake_snapshot(const Layout& layout) {
+  const Descriptor lock = TRY(lock_volume(layout));
+  return take_snapshot(layout);
+}
 
 Result<> flush_file_system(const Layout& layout) {
   if (!is_mounted(layout)) return {};
@@ -87,6 +112,38 @@ Result<> unmount_staged_copy(const std::string& point) {
     if (::syncfs(root.get()) != 0) return os_failure("syncing the restored files");
   }
   return unmount(point);
+}
+
+Result<std::string> keep_attached_copy(const Layout& layout) {
+  const Descriptor lock = TRY(lock_volume(layout));
+  const std::int64_t copy = layout.number("copy");
+  if (copy == 0) return fail(ErrorCode::unavailable, "the volume is not attached on this board");
+  if (is_mounted(layout)) return fail(ErrorCode::conflict, "the volume is mounted");
+  TRY(keep_copy(layout, copy, "replaced"));
+  return kept_path(layout, copy);
+}
+
+Result<> fill_staged_copy(const Layout& layout, const std::string& kept,
+                          const std::function<void(std::uint64_t offset)>& on_progress) {
+  if (kept == kept_path(layout, layout.number("copy")))
+    return fail(ErrorCode::conflict, "those data are still the volume's own");
+  const Descriptor source = TRY(open_file(kept, O_RDONLY));
+  const Descriptor target = TRY(open_file(layout.file(os::staged_copy), O_WRONLY));
+  if (::lseek(source.get(), 0, SEEK_END) > ::lseek(target.get(), 0, SEEK_END))
+    return fail(ErrorCode::invalid, "those data are larger than the volume");
+  for (std::uint64_t offset = metadata_bytes;;) {
+    const Bytes data = TRY(read_at(source.get(), offset, 1 << 20));
+    if (data.empty()) break;
+    if (data.find_first_not_of('\0') != Bytes::npos) TRY(write_at(target.get(), offset, data));
+    // Waits for the piece before this one: etcd's syncs must not queue behind many.
+    if (::sync_file_range(target.get(), 0, 0,
+                          SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) != 0)
+      return os_failure("writing a copy of " + layout.volume);
+    offset += data.size();
+    on_progress(offset - metadata_bytes);
+  }
+  if (::fsync(target.get()) != 0) return os_failure("syncing a copy of " + layout.volume);
+  return {};
 }
 
 }  // namespace tripod::boards::replication

@@ -1,12 +1,12 @@
 #include "firmware/backup/restic/consistency/capture.h"
 
-#include "firmware/kubelet/guard/eviction.h"
 #include "firmware/kubelet/probing/backup_pause.h"
 #include "firmware/node/pod_role.h"
 #include "platform/async/sync.h"
 #include "platform/boards/backup/sandbox.h"
 #include "platform/boards/backup/snapshot/freezer.h"
 #include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/replication/transfer_mount.h"
 
 namespace tripod::operations {
 namespace {
@@ -21,33 +21,41 @@ constexpr int paused_rounds_max = 3;
 constexpr Duration capture_retry_delay = std::chrono::seconds(1);
 constexpr Duration capture_progress_period = std::chrono::seconds(10);
 constexpr std::uint64_t recent_copy_bytes_max = 128 << 20;
-constexpr std::uint64_t eviction_margin_bytes_max = 1 << 30;
 
-/// The copies stay clear of the kubelet's eviction threshold.
-boards::StagedFiles::Room staging_room_of(const ClaimJob& job) {
-  const std::string& path = job.request.claim.path;
-  const std::string folder = path.substr(0, path.rfind('/') + 1);
-  const std::uint64_t total = boards::PodGround().disk(folder).total_bytes;
-  const auto given = kubelet::parse_thresholds(job.config->kubelet.options.eviction_hard).value();
-  std::uint64_t threshold = 0;
-  for (const auto& of_full_disk : kubelet::shortages_of({.disk = {.total_bytes = total}}, given)) {
-    if (of_full_disk.kind == kubelet::Shortage::Kind::disk) threshold = of_full_disk.threshold;
-  }
-  const std::uint64_t margin = std::min(total / 50, eviction_margin_bytes_max);
-  return {folder, threshold + margin, threshold + margin / 2};
+boards::StagedFiles::Room staging_room_of(const ClaimJob& job, const Claim& claim) {
+  boards::PodGround ground;
+  const std::string folder = claim.path.substr(0, claim.path.rfind('/') + 1);
+  const kube::DiskRoom room = job.disks(ground).room_at(folder);
+  return {folder, room.reserved_bytes(), room.short_bytes()};
 }
 
 }  // namespace
 
-ClaimCapture::ClaimCapture(const ClaimJob& job, boards::FolderScan scan)
+ClaimCapture::ClaimCapture(const ClaimJob& job)
     : job_(job),
       run_folder_(node::pod_run_folder(*job.config)),
-      scan_(std::move(scan)),
-      staged_(staging_room_of(job)),
-      shown_at_(job.context->world.clock.now()) {
+      shown_at_(job.context->world.clock.now()) {}
+
+/// One claim that allows no pause forbids it. Otherwise the longest limit holds.
+void ClaimCapture::add_claim(const Claim& claim, std::string path) {
+  const bool is_forbidden = claim.pause_ms_max == 0 || (!paths_.empty() && pause_ms_max_ == 0);
+  pause_ms_max_ = is_forbidden ? 0 : std::max(pause_ms_max_, claim.pause_ms_max);
+  paths_.push_back(std::move(path));
+}
+
+CapturedFolder& ClaimCapture::add_folder(const Claim& claim, boards::FolderScan scan) {
+  add_claim(claim, claim.path);
+  CapturedFolder& folder = folders_.emplace_back(claim, std::move(scan),
+                                                 boards::StagedFiles(staging_room_of(job_, claim)));
+  const auto writers = boards::containers_writing_to(run_folder_, {claim.path});
+  folder.has_writers = !writers || !writers->empty();
   // A program that opens its database for each request is likely to do so again.
-  const auto writers = boards::containers_writing_to(run_folder_, job.request.claim.path);
-  if (!writers || !writers->empty()) pass_.recent_bytes_max = recent_copy_bytes_max;
+  if (folder.has_writers) folder.pass.recent_bytes_max = recent_copy_bytes_max;
+  return folder;
+}
+
+void ClaimCapture::add_volume(const Claim& claim) {
+  add_claim(claim, volumes_.emplace_back(job_.layout_of(claim)).device());
 }
 
 Result<> ClaimCapture::show_progress() {
@@ -58,31 +66,63 @@ Result<> ClaimCapture::show_progress() {
   return {};
 }
 
-Result<bool> ClaimCapture::run_rounds(int rounds, const boards::KeepGoing& keep_going) {
-  TRY(scan_.update(keep_going));
-  for (int round = 0; round < rounds; ++round) {
-    TRY(staged_.update(scan_, pass_, keep_going));
+/// Brings the copies up to date, and scans again.
+Result<bool> ClaimCapture::has_changed(const boards::KeepGoing& keep_going) {
+  bool is_changed = false;
+  for (CapturedFolder& each : folders_) {
     // On other file systems, only the content shows a write through a mapping.
-    const bool differs =
-        !scan_.stamps_mapped_writes() && TRY(staged_.update(scan_, pass_, keep_going));
-    const bool has_changed = TRY(scan_.update(keep_going));
-    if (!differs && !has_changed) return true;
+    if (!each.scan.stamps_mapped_writes())
+      is_changed |= TRY(each.staged.update(each.scan, each.pass, keep_going));
+  }
+  for (CapturedFolder& each : folders_) is_changed |= TRY(each.scan.update(keep_going));
+  return is_changed;
+}
+
+/// Each folder is scanned before any is scanned again, so the times in which they were unchanged
+/// overlap. The snapshots are taken within those times.
+Result<bool> ClaimCapture::run_rounds(int rounds, const boards::KeepGoing& keep_going) {
+  for (CapturedFolder& each : folders_) TRY(each.scan.update(keep_going));
+  for (int round = 0; round < rounds; ++round) {
+    for (CapturedFolder& each : folders_) TRY(each.staged.update(each.scan, each.pass, keep_going));
+    if (TRY(has_changed(keep_going))) continue;
+    if (volumes_.empty()) return true;
+    for (const auto& volume : volumes_) TRY(boards::replication::retake_snapshot(volume));
+    if (!TRY(has_changed(keep_going))) return true;
   }
   return false;
 }
 
+/// No scan sees a write between two snapshots, so those need a time without writers.
+Result<bool> ClaimCapture::run_live(int rounds) {
+  const auto may_differ = [&]() -> Result<bool> {
+    return volumes_.size() > 1 && !TRY(boards::containers_writing_to(run_folder_, paths_)).empty();
+  };
+  if (TRY(may_differ())) return false;
+  const bool is_taken = TRY(run_rounds(rounds, [&] { return show_progress(); }));
+  return is_taken && !TRY(may_differ());
+}
+
 Result<bool> ClaimCapture::run_paused(Duration& budget) {
-  const Claim& claim = job_.request.claim;
-  const auto containers = TRY(boards::containers_writing_to(run_folder_, claim.path));
+  const auto containers = TRY(boards::containers_writing_to(run_folder_, paths_));
   if (containers.empty() || budget <= Duration()) return false;
+  for (const auto& volume : volumes_) {
+    TRY(boards::replication::release_snapshot(volume));
+    TRY(boards::replication::flush_file_system(volume));
+  }
   const auto pause = TRY(boards::ContainerPause::begin(run_folder_, containers, budget));
-  pass_.waits_for_disk = false;
-  Result<bool> is_taken = run_rounds(paused_rounds_max, [&]() -> Result<> {
+  const auto check_time = [&]() -> Result<> {
     if (!pause->has_timed_out()) return {};
     return fail(ErrorCode::timeout, std::format("a pause of {} s was too short to copy its changes",
-                                                static_cast<double>(claim.pause_ms_max) / 1000));
-  });
-  pass_.waits_for_disk = true;
+                                                static_cast<double>(pause_ms_max_) / 1000));
+  };
+  for (CapturedFolder& each : folders_) each.pass.waits_for_disk = false;
+  Result<bool> is_taken = run_rounds(paused_rounds_max, check_time);
+  for (CapturedFolder& each : folders_) each.pass.waits_for_disk = true;
+  if (is_taken.value_or(false) && volumes_.size() > 1) {
+    const bool is_intact =
+        pause->is_intact() && boards::containers_writing_to(run_folder_, paths_) == containers;
+    if (!is_intact) is_taken = check_time().transform([] { return false; });
+  }
   const Duration length = pause->end();
   longest_pause_ = std::max(longest_pause_, length);
   budget -= length;
@@ -90,33 +130,31 @@ Result<bool> ClaimCapture::run_paused(Duration& budget) {
 }
 
 Task<Result<>> ClaimCapture::catch_up() {
-  const Claim& claim = job_.request.claim;
-  Duration budget = Milliseconds(claim.pause_ms_max);
+  Duration budget = Milliseconds(pause_ms_max_);
   // A container may start or stop during a pause, and write meanwhile.
   for (int attempt = 0; attempt < capture_attempts_max; ++attempt) {
     if (attempt > 0)
       CO_TRY(co_await async::sleep_for(job_.context->world.clock, capture_retry_delay));
-    bool is_taken = CO_TRY(run_rounds(live_rounds_max, [&] { return show_progress(); }));
+    bool is_taken = CO_TRY(run_live(live_rounds_max));
     if (!is_taken) is_taken = CO_TRY(run_paused(budget));
     if (is_taken) co_return Result<>{};
   }
   co_return fail(ErrorCode::conflict,
-                 claim.pause_ms_max == 0
-                     ? "its files kept changing, and its annotation allows no pause"
-                     : "a process that could not be paused kept changing its files");
+                 pause_ms_max_ == 0 ? "its files kept changing, and its annotation allows no pause"
+                                    : "a process that could not be paused kept changing its files");
 }
 
 Task<Result<>> ClaimCapture::take_moment() {
-  const bool is_at_rest = CO_TRY(run_rounds(1, [&] { return show_progress(); }));
+  const bool is_at_rest = CO_TRY(run_live(1));
   if (is_at_rest) co_return Result<>{};
   // The limits on the disk, the CPU and the page cache would prolong the pause.
   const boards::LiftedLimits lifted;
   co_return co_await catch_up();
 }
 
-Result<> ClaimCapture::take_names() {
-  staged_.clear();
-  TRY(scan_.update([&] { return show_progress(); }));
+Result<> ClaimCapture::take_names(CapturedFolder& folder) {
+  folder.staged.clear();
+  TRY(folder.scan.update([&] { return show_progress(); }));
   return {};
 }
 

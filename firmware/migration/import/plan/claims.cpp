@@ -13,7 +13,6 @@
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/kube/volumes/storage_class.h"
 #include "firmware/migration/import/plan/planner.h"
-#include "firmware/migration/import/plan/workloads.h"
 #include "firmware/migration/objects/volumes.h"
 #include "firmware/migration/objects/workloads.h"
 #include "firmware/storage/api/objects.h"
@@ -77,6 +76,24 @@ std::string why_no_copies(const Target& target) {
   return parts.empty() ? "" : std::format(" ({})", join(parts, "; "));
 }
 
+/// As the kubelet decides it, by the volume's plugin or by the fsGroupPolicy of its CSI driver.
+bool ignores_fs_group(const json::Value& volume, const std::vector<json::Value>& saved) {
+  if (json::find(volume, "spec", "hostPath") != nullptr ||
+      json::find(volume, "spec", "nfs") != nullptr)
+    return true;
+  const json::Value* csi = json::find(volume, "spec", "csi");
+  if (csi == nullptr) return false;
+  const auto driver = std::ranges::find(
+      saved, "CSIDriver.storage.k8s.io/" + text_at(*csi, "driver"), objects::identity_of);
+  const std::string policy = driver == saved.end() ? "" : text_at(*driver, "spec", "fsGroupPolicy");
+  if (policy == "File" || policy == "None") return policy == "None";
+  return text_at(*csi, "fsType").empty() ||
+         std::ranges::none_of(json::items_of(volume, "spec", "accessModes"),
+                              [](const json::Value& mode) {
+                                return json::as_string(mode).starts_with("ReadWriteOnce");
+                              });
+}
+
 class ClaimPlanner {
  public:
   ClaimPlanner(Planner& planner, PlannedObject& object)
@@ -108,6 +125,7 @@ class ClaimPlanner {
     }
     TRY(choose_data());
     TRY(keeps_volume() ? bind_to_old_volume() : provision());
+    if (!keeps_volume()) keep_protection();
     if (existing_ != nullptr) repeat_earlier_changes();
     return claim_;
   }
@@ -317,6 +335,37 @@ class ClaimPlanner {
       note_change("it becomes ReadWriteOnce, so its pods run on one board");
     }
     return provisioner == kube::replicated::driver ? size_replicated_volume() : Result<>();
+  }
+
+  /// A new volume would have its class's reclaim policy, and would apply an fsGroup.
+  void keep_protection() {
+    const std::vector<json::Value>& saved = planner_.source.objects;
+    const auto volume =
+        std::ranges::find(saved, "PersistentVolume/" + saved_.volume, objects::identity_of);
+    if (volume == saved.end()) return;
+    claim_.old_volume = *volume;
+    if (claim_.outcome != ClaimOutcome::filled) {
+      if (text_at(*volume, "spec", "persistentVolumeReclaimPolicy") == "Retain")
+        object_.notes.emplace_back(
+            "its old volume had the reclaim policy Retain, and its new one gets that of its class");
+      return;
+    }
+    const auto has_fs_group = [&](const json::Value& user) {
+      return mounts_claim(user, claim_.key) &&
+             json::find(*migration::pod_of(user), "spec", "securityContext", "fsGroup") != nullptr;
+    };
+    if (!ignores_fs_group(*volume, saved) || std::ranges::none_of(saved, has_fs_group)) return;
+    if (!claim_.is_on_boards || !planner_.target.can_keep_modes) {
+      planner_.plan.warnings.push_back(std::format(
+          "the old volume of {} ignored fsGroup, but the new one may make all files writable for "
+          "that group, which PostgreSQL and SSH refuse; remove fsGroup from its pods",
+          claim_.key));
+      return;
+    }
+    kube::set_annotation(object_.object, kube::keep_modes_annotation, "true");
+    object_.notes.push_back(
+        std::format("its old volume ignored fsGroup, and by the annotation {} the new one does too",
+                    kube::keep_modes_annotation));
   }
 
   Result<> size_replicated_volume() {

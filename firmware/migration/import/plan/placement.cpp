@@ -13,7 +13,6 @@
 #include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/migration/import/plan/planner.h"
-#include "firmware/migration/import/plan/workloads.h"
 #include "firmware/migration/objects/workloads.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
@@ -121,8 +120,11 @@ std::string objection(const Group& group, const TargetNode& node, const Target& 
       return "cannot run " + objects::label_of(user->saved);
   }
   const std::int64_t needed_bytes = bytes_to_place(group);
-  if (node.room_bytes && needed_bytes > 0 && *node.room_bytes < needed_bytes)
-    return "lacks " + human_size(needed_bytes - *node.room_bytes);
+  const bool has_copies = std::ranges::any_of(
+      group.claims, [](const ClaimImport* claim) { return claim->replicated_bytes > 0; });
+  const auto room = has_copies && node.copy_room_bytes ? node.copy_room_bytes : node.room_bytes;
+  if (room && needed_bytes > 0 && *room < needed_bytes)
+    return "lacks " + human_size(needed_bytes - *room);
   return "";
 }
 
@@ -139,16 +141,22 @@ Rank rank_of(const Group& group, const Target& target) {
   return {choices > 1, must_move, -bytes_to_place(group)};
 }
 
+void take_room(TargetNode& node, std::int64_t bytes) {
+  if (node.room_bytes) *node.room_bytes -= bytes;
+  if (node.copy_room_bytes) *node.copy_room_bytes -= bytes;
+}
+
 Result<> reserve_second_copy(Target& target, const ClaimImport& claim) {
   const auto room_of = [&](const TargetNode& node) {
     const bool is_able = node.is_ready && kube::replicated::holds_copies(node.object) &&
                          kube::name_of(node.object) != claim.board;
-    return is_able ? node.room_bytes.value_or(claim.replicated_bytes) : 0;
+    return is_able ? node.copy_room_bytes.value_or(node.room_bytes.value_or(claim.replicated_bytes))
+                   : 0;
   };
   TargetNode& best = *std::ranges::max_element(target.nodes, {}, room_of);
   if (room_of(best) < claim.replicated_bytes)
     return refuse("no second board has room for a copy of {}", human_size(claim.replicated_bytes));
-  if (best.room_bytes) *best.room_bytes -= claim.replicated_bytes;
+  take_room(best, claim.replicated_bytes);
   return {};
 }
 
@@ -193,7 +201,7 @@ Result<> place_group(Target& target, const Group& group, Spread& placed) {
         std::ranges::count(group.claims, kube::name_of(node->object), &ClaimImport::old_board),
         !has_sibling, node->room_bytes);
   });
-  if (best.room_bytes) *best.room_bytes -= bytes_to_place(group);
+  take_room(best, bytes_to_place(group));
   for (const PlannedObject* user : group.users) placed.emplace(user, &best);
   for (ClaimImport* claim : group.claims) {
     if (!needs_board(claim)) continue;

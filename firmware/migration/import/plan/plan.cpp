@@ -7,7 +7,6 @@
 #include "firmware/claims/objects/clean.h"
 #include "firmware/migration/check.h"
 #include "firmware/migration/import/plan/planner.h"
-#include "firmware/migration/import/plan/workloads.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
@@ -132,12 +131,13 @@ void check_namespace(Planner& planner, PlannedObject& object) {
 
 }  // namespace
 
-PlannedObject* Plan::find(std::string_view kind, std::string_view key) {
-  const auto found = std::ranges::find_if(objects, [&](const PlannedObject& each) {
-    return key.ends_with(kube::name_of(each.saved)) && kube::key_of(each.saved) == key &&
-           objects::kind_name(each.saved) == kind;
-  });
-  return found == objects.end() ? nullptr : &*found;
+void add_definitions(const Source& source, objects::Destination& destination) {
+  for (const json::Value& object : source.objects) {
+    if (objects::kind_name(object) != definition_kind) continue;
+    const json::Value* existing = destination.find(object);
+    destination.definitions[objects::defined_kind(object)] =
+        existing != nullptr && !is_placeholder(*existing) ? *existing : object;
+  }
 }
 
 Result<Plan> make_plan(const Source& source, Selection selection, Target target,
@@ -175,18 +175,13 @@ Result<Plan> make_plan(const Source& source, Selection selection, Target target,
   plan_claims(planner);
   place_claims(planner);
   suspend_appliers(planner, selection.reinstalls);
-  assign_phases(planner);
+  add_definitions(source, planner.target.destination);
+  objects::assign_phases(plan, planner.target.destination);
   return std::move(plan);
 }
 
 std::vector<std::string> obstacles_of(const Plan& plan) {
-  std::vector<std::string> all = plan.obstacles;
-  for (const PlannedObject& object : plan.objects) {
-    if (object.action == Action::refuse)
-      all.push_back(
-          std::format("{}: {}", objects::identity_of(object.saved), join(object.notes, "; ")));
-  }
-  return all;
+  return plan.all_obstacles(objects::identity_of);
 }
 
 Result<NameMap> parse_mapping(const std::string& flag,

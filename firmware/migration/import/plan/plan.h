@@ -4,7 +4,9 @@
 #include <map>
 #include <set>
 
-#include "firmware/claims/objects/plan.h"
+#include "firmware/admin/plan.h"
+#include "firmware/claims/objects/phases.h"
+#include "firmware/claims/objects/workloads.h"
 #include "firmware/migration/folder/export_index.h"
 #include "firmware/migration/report.h"
 #include "firmware/protocol/requests/import.h"
@@ -12,13 +14,16 @@
 namespace tripod::operations::importing {
 
 using objects::Action;
+using objects::backend_services;
+using objects::claim_kind;
+using objects::definition_kind;
 using objects::find_named;
+using objects::mounts_claim;
+using objects::Phase;
 using objects::PlannedObject;
 using NameMap = std::map<std::string, std::string, std::less<>>;
 
-inline constexpr std::string_view definition_kind = "CustomResourceDefinition.apiextensions.k8s.io";
 inline constexpr std::string_view class_kind = "StorageClass.storage.k8s.io";
-inline constexpr std::string_view claim_kind = "PersistentVolumeClaim";
 inline constexpr std::string_view hostname_label = "kubernetes.io/hostname";
 inline constexpr std::string_view enforce_label = "pod-security.kubernetes.io/enforce";
 /// On a claim that has got its files: the time at which they were saved.
@@ -45,7 +50,8 @@ struct Selection {
 struct TargetNode {
   json::Value object;
   bool is_ready = true;
-  std::optional<std::int64_t> room_bytes = {};  // not known of a node that is no board
+  std::optional<std::int64_t> room_bytes = {};       // not known of a node that is no board
+  std::optional<std::int64_t> copy_room_bytes = {};  // for replicated volumes; none: the same
 };
 
 /// The cluster that is imported into.
@@ -56,22 +62,8 @@ struct Target {
   std::vector<json::Value> volumes;
   std::vector<json::Value> workloads;  // and pods, but no transfer pods
   std::vector<json::Value> ingresses;
-  NameMap settings;  // that are set, by SECTION.KEY
-};
-
-/// The order of creation. ../../README.md has the reasons.
-enum class Phase : std::uint8_t {
-  definitions,
-  configuration,
-  claims,
-  extensions,
-  injector_servers,
-  injectors,
-  owned_workloads,
-  workloads,
-  webhooks,
-  converted,
-  restrictions,
+  bool can_keep_modes = true;  // all its boards know kube::keep_modes_annotation
+  NameMap settings;            // that are set, by SECTION.KEY
 };
 
 enum class ClaimOutcome : std::uint8_t { kept, filled, rebound, empty };
@@ -85,10 +77,11 @@ struct ClaimImport {
   PlannedObject* volume = nullptr;  // the saved one, if it comes along
   ClaimOutcome outcome = ClaimOutcome::empty;
   std::string detail = {};
-  std::string host_path = {};  // of that volume
-  std::string old_node = {};   // that had it, if that is known
-  std::string old_board = {};  // that stands for that node
-  std::string board = {};      // empty: the scheduler chooses
+  std::string host_path = {};   // of that volume
+  json::Value old_volume = {};  // as it was saved; null if the folder lacks it
+  std::string old_node = {};    // that had it, if that is known
+  std::string old_board = {};   // that stands for that node
+  std::string board = {};       // empty: the scheduler chooses
   std::int64_t data_bytes = 0;
   std::int64_t replicated_bytes = 0;  // of each copy; 0 unless it is replicated
   bool is_on_boards = false;
@@ -99,10 +92,7 @@ struct ClaimImport {
 };
 
 /// It points into itself, so it must not be copied.
-struct Plan {
-  std::vector<PlannedObject> objects;
-  std::map<Phase, std::vector<PlannedObject*>> phases;  // the objects to create
-  std::set<std::string> converted_kinds;                // they have a conversion webhook
+struct Plan : objects::ObjectPlan {
   std::vector<PlannedObject> left_out;
   NameMap origins;                              // as in Selection
   std::vector<std::string> placeholders;        // definitions of the boards that saved ones replace
@@ -111,11 +101,7 @@ struct Plan {
   std::map<std::string, NameMap> board_labels;  // to set, by board
   std::string ingress_address;                  // to which the built-in ingress moves
   std::string settings_command;
-  std::vector<std::string> warnings;
-  std::vector<std::string> obstacles;  // besides the refused objects
-
-  /// Null if it has no such object. `key` is "namespace/name", or a name.
-  PlannedObject* find(std::string_view kind, std::string_view key);
+  operations::Plan giving_way = {};  // replaced data that are deleted for room
 };
 
 /// Fails if a flag names something that the folder does not have.
@@ -123,6 +109,8 @@ Result<Selection> select_objects(const Source& source, const protocol::Import& r
 /// Fails for a wrong flag. All other reasons not to begin are in the plan.
 Result<Plan> make_plan(const Source& source, Selection selection, Target target,
                        const protocol::Import& request);
+/// Adds the definitions of the folder to those of the cluster.
+void add_definitions(const Source& source, objects::Destination& destination);
 /// With any, nothing may be changed.
 std::vector<std::string> obstacles_of(const Plan& plan);
 

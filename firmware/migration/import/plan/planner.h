@@ -38,7 +38,6 @@ void plan_claims(Planner& planner);
 void place_claims(Planner& planner);
 /// Keeps Flux and Argo CD from undoing the import. `reinstalls` is the selection's.
 void suspend_appliers(Planner& planner, const NameMap& reinstalls);
-void assign_phases(Planner& planner);
 
 // These are their tools.
 

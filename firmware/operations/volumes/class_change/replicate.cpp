@@ -8,6 +8,8 @@
 #include "firmware/claims/volumes/claim_pause.h"
 #include "firmware/claims/volumes/class_change_plan.h"
 #include "firmware/claims/volumes/inventory.h"
+#include "firmware/claims/volumes/pod_files.h"
+#include "firmware/claims/volumes/room.h"
 #include "firmware/claims/volumes/volume_api.h"
 #include "firmware/health/survival.h"
 #include "firmware/kube/volumes/class_change.h"
@@ -17,7 +19,6 @@
 #include "firmware/storage/api/objects.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
-#include "platform/boards/replication/layout.h"
 #include "platform/json/items.h"
 
 namespace tripod::operations {
@@ -186,8 +187,8 @@ Task<Result<>> Replication::check_boards() {
   const VolumeListing listing = CO_TRY(co_await list_volumes(context_, &cluster_));
   facts_.spare_bytes.clear();
   for (const Board& board : listing.supported)
-    facts_.spare_bytes[board.name] = boards::replication::room_for_copies(
-        board.status.disk.total_bytes, board.status.disk.free_bytes);
+    facts_.spare_bytes[board.name] =
+        static_cast<std::uint64_t>(std::max<std::int64_t>(room_for_copies(board), 0));
   if (!facts_.spare_bytes.contains(facts_.board)) {
     const auto own = std::ranges::find(facts_.nodes, facts_.board, kube::name_of);
     const std::string problem(own == facts_.nodes.end()
@@ -236,6 +237,8 @@ Task<Result<ClassChangePlan>> Replication::check() {
   facts_.has_spare_vote = health::has_control_plane_without(snapshot.facts, facts_.board);
   CO_TRY(check_successors(apps::read_workloads(snapshot), facts_.claim));
   ClassChangePlan plan = CO_TRY(plan_class_change(facts_, size_bytes_));
+  plan.plan.add(plan_giving_way_to_copy(board, static_cast<std::int64_t>(plan.size_bytes)));
+  plan.plan.add(co_await losses_of_pods(context_, &cluster_, facts_.pods));
   // Quotas, limit ranges, policies and webhooks decide on the commit as they will later.
   CO_TRY(co_await read_claim());
   const Session session = CO_TRY(api_of(*context_, board));

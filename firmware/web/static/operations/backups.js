@@ -36,6 +36,10 @@ export const restoreAsAdvised = (claim, flags) => operationDialog(`Restore ${cla
   command: () => ({command: "volume restore", args: [claim], flags: {...flags, "stop-pods": true}}),
 });
 
+/** @type {(claim: string, id: string) => unknown} */
+export const undoRestore = (claim, id) => runOperation(`Undo the restore of ${claim}`,
+  {command: "volume undo", args: [claim], flags: {id, "stop-pods": true}});
+
 /** @param {string} claim */
 export const repairVolume = (claim) => operationDialog(`Repair ${claim}`, {
   fields: [paragraph("The volume is first saved to a file as it is."), passphraseField()],

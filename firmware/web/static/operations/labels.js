@@ -54,6 +54,7 @@ const TITLES = {
   "volume replicate": ([claim], {cancel}) =>
     cancel ? `Leave ${claim} on one board` : `Keep ${claim} on two boards`,
   "volume restore": ([claim]) => `Restore ${claim}`,
+  "volume undo": ([claim]) => `Undo the restore of ${claim}`,
 };
 
 /**

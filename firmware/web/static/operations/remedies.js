@@ -8,7 +8,8 @@ import {pathOf} from "../lib/router.js";
 import {info} from "../lib/session.js";
 import {changePassword, renewCertificates, repairLocalCA, replaceLocalCA} from "./access.js";
 import {cancelReplication, replicateClaim} from "./applications.js";
-import {backUpNow, backUpToFile, promoteVolume, repairVolume, restoreAsAdvised} from "./backups.js";
+import {backUpNow, backUpToFile, promoteVolume, repairVolume, restoreAsAdvised, undoRestore}
+  from "./backups.js";
 import {addBoard, eraseBoard, rebootBoard, recover, removeBoard, replaceBoard, uncordonBoard}
   from "./boards.js";
 import {runOperation} from "./operation_form.js";
@@ -68,6 +69,7 @@ const BUTTONS = {
   "volume restore": ([claim], {flags, needsInput}) => needsInput
     ? actionLink(pathOf("backups", "restore", claim), "Restore it")
     : action("Restore it…", () => restoreAsAdvised(claim, flags)),
+  "volume undo": ([claim], {flags}) => action("Undo it…", () => undoRestore(claim, flags.id)),
 };
 
 /** The commands whose buttons ask for the value that a placeholder stands for. */

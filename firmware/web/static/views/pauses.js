@@ -10,5 +10,6 @@ import {Resource} from "../lib/store.js";
  * @param {string} [board] By default all boards, one after another.
  */
 export const pauseNotice = (procedure, board = "") =>
-  view(new Resource(`pauses${pathOf(procedure, board)}`, 30), ({message, pauses}) =>
-    callout(pauses?.length === 0 ? "good" : "warning", box("lines", sentence(message))));
+  view(new Resource(`pauses${pathOf(procedure, board)}`, 30), ({message, pauses, losses}) =>
+    callout(pauses?.length === 0 && losses.length === 0 ? "good" : "warning",
+      box("lines", sentence(message))));

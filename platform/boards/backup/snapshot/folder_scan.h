@@ -71,6 +71,7 @@ class FolderScan {
   Result<bool> update(const KeepGoing& keep_going);
 
   const ScannedFile& root() const { return root_; }
+  std::size_t files() const { return files_; }
   const Totals& totals() const { return totals_; }
   /// Whether the first write to a mapped page after its writeback gives the file a new ctime.
   bool stamps_mapped_writes() const { return stamps_mapped_writes_; }

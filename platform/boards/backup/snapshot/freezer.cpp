@@ -112,12 +112,13 @@ bool mounts_for_writing(std::string_view mountinfo, std::string_view folder_name
     const std::string_view point = fields[4];
     if (point.contains("/pods/") && (point.contains("/volumes/") || point.contains("/parts/")))
       return false;
-    return std::format("{}/", fields[3]).contains(component);
+    return std::format("{}/", fields[3]).contains(component) ||
+           line.contains(std::format(" /dev/{} ", folder_name));
   });
 }
 
-Result<std::vector<FreezableContainer>> containers_writing_to(const std::string& run_folder,
-                                                              const std::string& path) {
+Result<std::vector<FreezableContainer>> containers_writing_to(
+    const std::string& run_folder, const std::vector<std::string>& paths) {
   std::vector<FreezableContainer> found;
   for (const std::string& id : TRY(os::empty_if_missing(names_in(run_folder + "/containers")))) {
     const std::string folder = std::format("{}/containers/{}", run_folder, id);
@@ -128,8 +129,11 @@ Result<std::vector<FreezableContainer>> containers_writing_to(const std::string&
       return read_text(std::format("/proc/{}/{}", trim(pid), name), 16 << 20).value_or("");
     };
     std::string control_file = freezer_of_container(of_process("cgroup"), id);
-    if (!control_file.empty() &&
-        mounts_for_writing(of_process("mountinfo"), path.substr(path.rfind('/') + 1)))
+    const Bytes mounts = of_process("mountinfo");
+    const auto is_written = [&](const std::string& path) {
+      return mounts_for_writing(mounts, path.substr(path.rfind('/') + 1));
+    };
+    if (!control_file.empty() && std::ranges::any_of(paths, is_written))
       found.push_back({folder, std::move(control_file)});
   }
   return found;
@@ -158,6 +162,7 @@ Result<std::unique_ptr<ContainerPause>> ContainerPause::begin(
   }
   std::unique_ptr<ContainerPause> pause(new ContainerPause());
   pause->run_folder_ = run_folder;
+  pause->control_files_ = plan.control_files;
   const std::string draft = plan.frozen + ".new";
   pause->record_ = TRY(open_file(draft, O_WRONLY | O_CREAT | O_TRUNC));
   TRY(write_at(pause->record_.get(), 0, join(plan.control_files, "\n")));
@@ -190,6 +195,13 @@ ContainerPause::~ContainerPause() {
 
 bool ContainerPause::has_timed_out() const {
   return steady_clock::now() >= deadline_;
+}
+
+bool ContainerPause::is_intact() const {
+  return std::ranges::all_of(control_files_, [](const std::string& file) {
+    const Bytes state = read_text(file).value_or("");
+    return state.starts_with("FROZEN") || state.starts_with("FREEZING") || state.starts_with('1');
+  });
 }
 
 Duration ContainerPause::end() {

@@ -22,14 +22,16 @@ inline constexpr std::string_view stopping_marker = "/stopping";
 struct FreezableContainer {
   std::string folder;
   std::string control_file;  // its cgroup.freeze or freezer.state
+
+  bool operator==(const FreezableContainer&) const = default;
 };
 
 /// Whether a container with this /proc/PID/mountinfo can write to the volume whose folder has that
-/// name, or to a part of it. Pure.
+/// name, or to a part of it, or to the file system on the device of that name in /dev. Pure.
 bool mounts_for_writing(std::string_view mountinfo, std::string_view folder_name);
-/// The running containers that mount the local volume at `path` for writing.
-Result<std::vector<FreezableContainer>> containers_writing_to(const std::string& run_folder,
-                                                              const std::string& path);
+/// The running containers that mount one of those local volumes or devices for writing.
+Result<std::vector<FreezableContainer>> containers_writing_to(
+    const std::string& run_folder, const std::vector<std::string>& paths);
 /// Ends a pause whose processes were killed.
 void thaw_abandoned(const std::string& run_folder);
 
@@ -43,6 +45,8 @@ class ContainerPause {
   ~ContainerPause();
 
   bool has_timed_out() const;
+  /// Whether no container has been thawed yet.
+  bool is_intact() const;
   /// Thaws them, and returns for how long they were frozen.
   Duration end();
 
@@ -50,6 +54,7 @@ class ContainerPause {
   ContainerPause() = default;
 
   std::string run_folder_;
+  std::vector<std::string> control_files_;
   Descriptor record_;
   Descriptor socket_;  // to the watchdog
   int watchdog_ = 0;

@@ -100,7 +100,7 @@ TEST_F(DiskFiles, nothing_succeeds_on_a_folder_that_cannot_be_read) {
     EXPECT_FALSE(kill_containers(root_ + "/run/containers"));
     EXPECT_FALSE(remove_contents(layout_.folder()));
     EXPECT_FALSE(first_names_in(layout_.folder(), 1));  // by which a claim's folder is empty
-    EXPECT_FALSE(containers_writing_to(root_ + "/run", layout_.folder()));
+    EXPECT_FALSE(containers_writing_to(root_ + "/run", {layout_.folder()}));
   });
   if (!ran) GTEST_SKIP() << linux_os::needs_seccomp;
   EXPECT_EQ(read_text(layout_.file(7)).value_or(""), "data");

@@ -3,7 +3,7 @@
 import {action} from "../../components/dialog.js";
 import {buttons, callout, card, facts, link, loaded, muted, pageHeader, table, view}
   from "../../components/layout.js";
-import {listOf, sentence} from "../../lib/format.js";
+import {listOf, sentence, size} from "../../lib/format.js";
 import {applications, events} from "../../lib/store.js";
 import {acceptRisk, warnAgain} from "../../operations/applications.js";
 import {eventTable, podLink, podState} from "../../views/pods.js";
@@ -43,6 +43,12 @@ const details = (app) => [
     "Class": (claim) => claim.class,
     "Boards": ({boards}) => listOf(boards),
     "Last backup": ({backup}) => lastBackup(backup),
+  })),
+  app.files && card("Files outside claims", table(app.files, {
+    "Path": ({path}) => path,
+    "Kind": ({imageVolume}) => imageVolume ? "VOLUME of its image" : "emptyDir",
+    "Size": ({bytes, more}) => `${more ? "More than " : ""}${size(bytes)}`,
+    "Pod": ({pod}) => pod.split("/")[1],
   })),
   card("Latest events", loaded(events, ({items, truncated}) => [
     eventTable(items.filter((each) => concerns(app, each))),

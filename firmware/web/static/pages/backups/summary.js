@@ -3,11 +3,11 @@
 import {action, actionLink} from "../../components/dialog.js";
 import {badge, buttons, callout, card, facts, loaded, muted, pageHeader, paragraph, table, view}
   from "../../components/layout.js";
-import {ago, dateAndTime, duration, listOf} from "../../lib/format.js";
+import {ago, dateAndTime, duration, listOf, size} from "../../lib/format.js";
 import {pathOf} from "../../lib/router.js";
 import {isReadOnly} from "../../lib/session.js";
 import {settings, status, valueOf} from "../../lib/store.js";
-import {backUpNow, backUpToFile, timeOfBackup} from "../../operations/backups.js";
+import {backUpNow, backUpToFile, timeOfBackup, undoRestore} from "../../operations/backups.js";
 import {removeSettings} from "../../operations/settings.js";
 import {TARGET_KINDS, parseTarget} from "../../views/backup_server.js";
 import {problemCard} from "../../views/problems.js";
@@ -56,6 +56,22 @@ const claimTable = (claims) => table(claims, {
     {"Action": ({claim}) => actionLink(pathOf("backups", "restore", claim), "Restore")},
 }, "No application has a volume yet.");
 
+/** @param {Status} cluster */
+function replacedData(cluster) {
+  const all = cluster.boards.flatMap(({disk}) => disk?.replacedData ?? [])
+    .sort((one, other) => other.time.localeCompare(one.time));
+  return all.length > 0 && card("Data that restores have replaced",
+    paragraph("They are deleted earlier if their disk needs the room."),
+    table(all, {
+      "Volume": ({claim}) => claim,
+      "Replaced": ({time}) => dateAndTime(time),
+      "Size": ({bytes}) => size(bytes),
+      "Kept until": ({expires}) => dateAndTime(expires),
+      ...!isReadOnly() &&
+        {"Action": ({claim, id}) => action("Undo the restore…", () => undoRestore(claim, id))},
+    }));
+}
+
 /** @type {Page} */
 export const backupsPage = () => [
   pageHeader("Backups", "The cluster's state and the data of your applications.",
@@ -65,7 +81,8 @@ export const backupsPage = () => [
     card("Automatic backups", loaded(settings, () => schedule(cluster))),
     card("Volumes", cluster.claims
       ? claimTable(cluster.claims)
-      : muted("The volumes cannot be listed now."))]),
+      : muted("The volumes cannot be listed now.")),
+    replacedData(cluster)]),
   !isReadOnly() && card("A single backup on this computer",
     paragraph("Without a server, you can download a backup by hand."),
     buttons(action("Back up to a file…", backUpToFile))),

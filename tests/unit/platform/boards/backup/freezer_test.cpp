@@ -77,7 +77,7 @@ class FreezerTest : public testing::TestWithParam<int> {
     return holds();
   }
   std::vector<FreezableContainer> writers() {
-    return containers_writing_to(run_, run_ + "/pvc-1").value();
+    return containers_writing_to(run_, {run_ + "/pvc-1"}).value();
   }
   std::unique_ptr<ContainerPause> freeze(Duration bound = 20s) {
     return ContainerPause::begin(run_, writers(), bound).value();

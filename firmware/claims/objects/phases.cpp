@@ -1,14 +1,15 @@
-// When each object is created, and what it must have by then.
+#include "firmware/claims/objects/phases.h"
 
 #include <algorithm>
+#include <format>
 
+#include "firmware/claims/objects/workloads.h"
 #include "firmware/kube/match/selector.h"
-#include "firmware/migration/import/plan/planner.h"
-#include "firmware/migration/import/plan/workloads.h"
-#include "firmware/migration/objects/workloads.h"
+#include "firmware/kube/object.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
-namespace tripod::operations::importing {
+namespace tripod::operations::objects {
 namespace {
 
 constexpr std::string_view mutating_webhook_kind =
@@ -27,18 +28,6 @@ constexpr std::pair<std::string_view, Phase> phases_of_kinds[] = {
     {"ResourceQuota", Phase::restrictions},
 };
 
-using Definitions = std::map<std::string, const json::Value*>;  // by the name of their kind
-
-Definitions definitions_of(const Planner& planner) {
-  Definitions definitions;
-  for (const json::Value& object : planner.source.objects) {
-    if (objects::kind_name(object) != definition_kind) continue;
-    const json::Value* existing = planner.target.destination.find(object);
-    definitions[migration::defined_kind(object)] = existing != nullptr ? existing : &object;
-  }
-  return definitions;
-}
-
 /// A new object has generation 1. An operator that has observed a later one might ignore changes.
 void reset_observed_generation(json::Value& status, std::int64_t saved_generation) {
   if (const auto observed = json::get_int(status, "observedGeneration"); observed > 0)
@@ -48,27 +37,35 @@ void reset_observed_generation(json::Value& status, std::int64_t saved_generatio
     reset_observed_generation(condition, saved_generation);
 }
 
-void keep_status(PlannedObject& object, const json::Value* existing) {
+/// The status of an original may name what its operator would change or delete.
+void keep_status(PlannedObject& object, bool is_copy) {
   const json::Value* saved = json::find(object.saved, "status");
   if (saved == nullptr) return;
   json::Value status = *saved;
   reset_observed_generation(status, kube::generation_of(object.saved));
   if (!object.kind.has_status) return json::set(object.object, {"status"}, std::move(status));
   json::erase(object.object, {"status"});
-  const bool is_written =
-      existing != nullptr &&
-      std::ranges::any_of(json::items_of(*existing, "metadata", "managedFields"),
-                          [](const json::Value& entry) {
-                            return json::get_string(entry, "subresource") == "status";
-                          });
-  if (!is_written) object.status = std::move(status);
+  if (!is_copy) object.status = std::move(status);
 }
 
-Phase plan_custom_object(Planner& planner, PlannedObject& object, const json::Value& definition) {
-  keep_status(object, planner.target.destination.find(object.saved));
+void plan_handover(ObjectPlan& plan, PlannedObject& owner) {
+  if (owner.kind.is_planned || !owner.kind.has_status ||
+      json::find(owner.saved, "status") == nullptr)
+    return;
+  for (PlannedObject& claim : plan.objects) {
+    if (claim.stage == Stage::claims && claim.is_wanted() &&
+        std::ranges::contains(kube::owners_of(claim.saved), kube::uid_of(owner.saved),
+                              &kube::OwnerReference::uid))
+      plan.handovers[&owner].push_back(&claim);
+  }
+}
+
+Phase plan_custom_object(ObjectPlan& plan, PlannedObject& object, const json::Value& definition) {
+  keep_status(object, plan.is_copy);
+  plan_handover(plan, object);
   if (json::get_string(definition, "spec", "conversion", "strategy") != "Webhook")
     return Phase::extensions;
-  planner.plan.converted_kinds.insert(objects::kind_name(object.saved));
+  plan.converted_kinds.insert(kind_name(object.saved));
   for (const json::Value& version : json::items_of(definition, "spec", "versions")) {
     if (json::get_bool(version, "storage") &&
         json::get_string(version, "name") == kube::kind_of(object.object).version)
@@ -77,43 +74,30 @@ Phase plan_custom_object(Planner& planner, PlannedObject& object, const json::Va
   return Phase::converted;
 }
 
-/// They run as root, and may mount a host path. The namespace gets its own level after the claims.
-void admit_transfer_pods(json::Value& name_space, const Plan& plan) {
-  for (const ClaimImport& claim : plan.claims) {
-    const std::string_view level = kube::label(name_space, enforce_label);
-    if (level.empty() || level == "privileged") return;
-    if (claim.outcome == ClaimOutcome::filled &&
-        kube::namespace_of(claim.object->saved) == kube::name_of(name_space))
-      kube::set_label(name_space, enforce_label,
-                      claim.host_path.empty() ? "baseline" : "privileged");
-  }
-}
-
 bool is_behind(const json::Value& workload, const json::Value& service) {
-  const json::Value* pod = migration::pod_of(workload);
+  const json::Value* pod = pod_of(workload);
   const auto selector = kube::LabelSelector::from_map(json::find(service, "spec", "selector"));
   return pod != nullptr && kube::namespace_of(workload) == kube::namespace_of(service) &&
          !selector.everything() && selector.matches(kube::labels_of(*pod));
 }
 
 bool is_injector(const json::Value& object) {
-  return objects::kind_name(object) == mutating_webhook_kind &&
+  return kind_name(object) == mutating_webhook_kind &&
          !pod_webhook_services(object).empty();
 }
 
-Phase phase_of(const Plan& plan, const PlannedObject& object,
+Phase phase_of(const PlannedObject& object,
                std::span<const PlannedObject* const> injector_services) {
   if (is_injector(object.saved)) return Phase::injectors;
-  const std::string name = objects::kind_name(object.saved);
+  const std::string name = kind_name(object.saved);
   for (const auto& [kind, phase] : phases_of_kinds) {
     if (kind == name) return phase;
   }
   // A free volume could be bound to a claim that should get a new one.
-  if (name == "PersistentVolume" &&
-      !std::ranges::contains(plan.claims, &object, &ClaimImport::volume))
+  if (name == "PersistentVolume" && json::find(object.object, "spec", "claimRef") == nullptr)
     return Phase::extensions;
-  if (object.stage == objects::Stage::extensions) return Phase::extensions;
-  if (object.stage != objects::Stage::workloads) return Phase::configuration;
+  if (object.stage == Stage::extensions) return Phase::extensions;
+  if (object.stage != Stage::workloads) return Phase::configuration;
   for (const PlannedObject* service : injector_services) {
     if (is_behind(object.saved, service->saved)) return Phase::injector_servers;
   }
@@ -122,9 +106,27 @@ Phase phase_of(const Plan& plan, const PlannedObject& object,
 
 }  // namespace
 
-void assign_phases(Planner& planner) {
-  Plan& plan = planner.plan;
-  const Definitions definitions = definitions_of(planner);
+PlannedObject* ObjectPlan::find(std::string_view kind, std::string_view key) {
+  const auto found = std::ranges::find_if(objects, [&](const PlannedObject& each) {
+    return key.ends_with(kube::name_of(each.saved)) && kube::key_of(each.saved) == key &&
+           kind_name(each.saved) == kind;
+  });
+  return found == objects.end() ? nullptr : &*found;
+}
+
+std::vector<std::string> ObjectPlan::all_obstacles(
+    std::string (*title_of)(const json::Value&)) const {
+  std::vector<std::string> all = obstacles;
+  for (const PlannedObject& object : objects) {
+    if (object.action == Action::refuse)
+      all.push_back(std::format("{}: {}", title_of(object.saved), join(object.notes, "; ")));
+  }
+  return all;
+}
+
+void assign_phases(ObjectPlan& plan, const Destination& destination) {
+  plan.phases.clear();
+  plan.handovers.clear();
   std::vector<const PlannedObject*> injector_services;
   for (const PlannedObject& object : plan.objects) {
     if (!object.is_wanted() || !is_injector(object.saved)) continue;
@@ -135,14 +137,14 @@ void assign_phases(Planner& planner) {
   }
   for (PlannedObject& object : plan.objects) {
     if (!object.is_wanted()) continue;
-    const std::string kind = objects::kind_name(object.saved);
-    if (kind == "Namespace") admit_transfer_pods(object.object, plan);
-    const auto definition = definitions.find(kind);
-    const Phase phase = definition != definitions.end()
-                            ? plan_custom_object(planner, object, *definition->second)
-                            : phase_of(plan, object, injector_services);
+    const auto definition = destination.definitions.find(kind_name(object.saved));
+    Phase phase = definition != destination.definitions.end()
+                      ? plan_custom_object(plan, object, definition->second)
+                      : phase_of(object, injector_services);
+    // The webhook's server may be among the workloads.
+    if (phase == Phase::extensions && object.has_dead_webhook) phase = Phase::converted;
     plan.phases[phase].push_back(&object);
   }
 }
 
-}  // namespace tripod::operations::importing
+}  // namespace tripod::operations::objects

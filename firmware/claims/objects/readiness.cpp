@@ -1,13 +1,13 @@
-// Waits for the workloads that were ready in the old cluster.
+#include "firmware/claims/objects/readiness.h"
 
 #include <algorithm>
 
-#include "firmware/migration/import/run.h"
-#include "firmware/migration/objects/workloads.h"
+#include "firmware/claims/objects/discovery.h"
+#include "firmware/claims/objects/workloads.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
-namespace tripod::operations::importing {
+namespace tripod::operations::objects {
 namespace {
 
 constexpr Duration readiness_report_interval = std::chrono::seconds(30);
@@ -15,7 +15,7 @@ constexpr Duration readiness_report_interval = std::chrono::seconds(30);
 constexpr Duration readiness_settle_time = std::chrono::seconds(3);
 
 bool is_pod_of(const json::Value& pod, const json::Value& workload) {
-  const std::string kind = objects::kind_name(workload);
+  const std::string kind = kind_name(workload);
   if (kind == "Pod") return kube::uid_of(pod) == kube::uid_of(workload);
   if (kind != "Deployment.apps")
     return std::ranges::contains(kube::owners_of(pod), kube::uid_of(workload),
@@ -27,19 +27,19 @@ bool is_pod_of(const json::Value& pod, const json::Value& workload) {
 }
 
 /// A custom object counts if it had ready pods of its own, as a cluster of CloudNativePG has.
-std::vector<WorkloadState> ready_in_source(const Plan& plan) {
+std::vector<WorkloadState> ready_in_source(const ObjectPlan& plan) {
   std::map<std::string, std::int64_t, std::less<>> ready_pods;  // by the uid of their controller
   for (const PlannedObject& pod : plan.objects) {
-    if (objects::kind_name(pod.saved) != "Pod" || !kube::is_pod_ready(pod.saved)) continue;
+    if (kind_name(pod.saved) != "Pod" || !kube::is_pod_ready(pod.saved)) continue;
     const auto owner = kube::controller_of(pod.saved);
     ++ready_pods[owner ? owner->uid : std::string(kube::uid_of(pod.saved))];
   }
   std::vector<WorkloadState> states;
   for (const PlannedObject& object : plan.objects) {
-    const std::string kind = objects::kind_name(object.saved);
-    if (!object.is_wanted_or_kept() || kind == "Job.batch") continue;
+    const std::string kind = kind_name(object.saved);
+    if (!object.is_wanted_or_kept() || object.is_stopped || kind == "Job.batch") continue;
     std::int64_t count = ready_pods[std::string(kube::uid_of(object.saved))];
-    if (migration::pod_of(object.saved) != nullptr)
+    if (pod_of(object.saved) != nullptr)
       count = json::get_int(object.saved, "status", "readyReplicas").value_or(count);
     if (count > 0) states.push_back({&object, count});
   }
@@ -104,7 +104,7 @@ std::string reason_of(const json::Value& workload, std::span<const json::Value> 
   if (json::get_bool(workload, "spec", "paused")) return "it is paused";
   if (json::get_int(workload, "status", "desiredNumberScheduled") == 0)
     return "it selects no board";
-  return migration::pod_of(workload) != nullptr ? "it lacks pods"
+  return pod_of(workload) != nullptr ? "it lacks pods"
                                                 : "its operator has not made all its pods";
 }
 
@@ -112,25 +112,25 @@ bool has_balancer_address(const json::Value& object) {
   return !json::items_of(object, "status", "loadBalancer", "ingress").empty();
 }
 
-Task<Result<>> check_addresses(Run* run) {
+Task<Result<>> check_addresses(kube::Client client, ObjectPlan* plan) {
   std::vector<std::string> ingresses;
-  for (const PlannedObject& object : run->plan.objects) {
-    const bool is_ingress = objects::kind_name(object.saved) == "Ingress.networking.k8s.io";
+  for (const PlannedObject& object : plan->objects) {
+    const bool is_ingress = kind_name(object.saved) == "Ingress.networking.k8s.io";
     if (!object.is_wanted_or_kept() || (!is_ingress && !has_balancer_address(object.saved)))
       continue;
     const json::Value stored =
-        CO_TRY(co_await objects::find_stored(run->client, object.kind, &object.saved));
+        CO_TRY(co_await find_stored(client, object.kind, &object.saved));
     if (has_balancer_address(stored)) continue;
     if (is_ingress) {
-      ingresses.push_back(objects::identity_of(object.saved));
+      ingresses.push_back(identity_of(object.saved));
     } else {
-      run->plan.warnings.push_back(objects::identity_of(object.saved) +
+      plan->warnings.push_back(identity_of(object.saved) +
                                    " had an address, and has none yet");
     }
   }
   if (ingresses.empty()) co_return Result<>{};
-  const auto classes = CO_TRY(co_await list_objects(run->client, resources::ingress_classes));
-  run->plan.warnings.push_back(std::format(
+  const auto classes = CO_TRY(co_await list_objects(client, resources::ingress_classes));
+  plan->warnings.push_back(std::format(
       "no ingress controller has given an address to {} yet; {}", join(ingresses, ", "),
       classes.empty() ? "`tripod config set ingress.controller=traefik` starts the built-in one"
                       : "check that `kubectl get ingressclasses` lists the class, and that its "
@@ -138,38 +138,93 @@ Task<Result<>> check_addresses(Run* run) {
   co_return Result<>{};
 }
 
+/// Empty if they are in several.
+std::string common_namespace(const WorkloadStates& workloads) {
+  std::set<std::string> names;
+  for (const WorkloadState& state : workloads) names.emplace(kube::namespace_of(state.object->saved));
+  return names.size() == 1 ? *names.begin() : "";
+}
+
 }  // namespace
 
-Task<Result<>> await_workloads(Run* run) {
-  os::Clock& clock = run->context->world.clock;
+Task<Result<>> await_workloads(Context* context, kube::Client client, ObjectPlan* plan, WorkloadStates* workloads) {
+  os::Clock& clock = context->world.clock;
   MonotonicTime next_report = clock.now();
   MonotonicTime last_unready = clock.now();
-  run->workloads = ready_in_source(run->plan);
-  for (Wait wait(*run->context);;) {
+  *workloads = ready_in_source(*plan);
+  const std::string name_space = common_namespace(*workloads);
+  for (Wait wait(*context);;) {
     const bool is_last = wait.is_over();
-    const auto pods = CO_TRY(co_await objects::list_all(run->client, resources::pods));
+    const auto pods = CO_TRY(co_await list_all(client, resources::pods, name_space));
     std::vector<json::Value> events;
-    if (is_last) events = CO_TRY(co_await objects::list_all(run->client, resources::events));
-    for (WorkloadState& state : run->workloads) {
+    if (is_last) events = CO_TRY(co_await list_all(client, resources::events, name_space));
+    for (WorkloadState& state : *workloads) {
       const json::Value workload = CO_TRY(
-          co_await objects::find_stored(run->client, state.object->kind, &state.object->saved));
+          co_await find_stored(client, state.object->kind, &state.object->saved));
       state.is_ready = has_enough_pods(state, workload, pods);
       state.reason = state.is_ready ? "" : reason_of(workload, pods, events);
     }
-    const auto first = std::ranges::find(run->workloads, false, &WorkloadState::is_ready);
-    const bool is_waiting = first != run->workloads.end();
+    const auto first = std::ranges::find(*workloads, false, &WorkloadState::is_ready);
+    const bool is_waiting = first != workloads->end();
     if (is_waiting) last_unready = clock.now();
-    if (is_last || run->workloads.empty() || clock.now() - last_unready > readiness_settle_time)
-      co_return co_await check_addresses(run);
+    if (is_last || workloads->empty() || clock.now() - last_unready > readiness_settle_time)
+      co_return co_await check_addresses(client, plan);
     if (is_waiting && clock.now() >= next_report) {
       next_report = clock.now() + readiness_report_interval;
-      run->context->progress(
+      context->progress(
           std::format("waiting for {} of {} workloads, such as {}",
-                      std::ranges::count(run->workloads, false, &WorkloadState::is_ready),
-                      run->workloads.size(), objects::identity_of(first->object->saved)));
+                      std::ranges::count(*workloads, false, &WorkloadState::is_ready),
+                      workloads->size(), identity_of(first->object->saved)));
     }
     CO_TRY(co_await wait.next());
   }
 }
 
-}  // namespace tripod::operations::importing
+Task<Result<std::string>> await_users(Context* context, kube::Client client, std::string claim,
+                                      std::int64_t count) {
+  os::Clock& clock = context->world.clock;
+  const std::string name_space(kube::split_key(claim).first);
+  MonotonicTime last_unready = clock.now();
+  for (Wait wait(*context);;) {
+    auto pods = CO_TRY(co_await list_all(client, resources::pods, name_space));
+    std::erase_if(pods, [&](const json::Value& pod) {
+      return !mounts_claim(pod, claim) || kube::is_deleting(pod) || kube::is_pod_finished(pod);
+    });
+    const bool is_ready = std::ranges::count_if(pods, kube::is_pod_ready) >= count;
+    if (!is_ready) last_unready = clock.now();
+    if (is_ready && (wait.is_over() || clock.now() - last_unready > readiness_settle_time))
+      co_return "";
+    if (wait.is_over()) {
+      const auto unready = std::ranges::find_if_not(pods, kube::is_pod_ready);
+      if (unready == pods.end()) co_return "its pods have not come back";
+      const auto events = CO_TRY(co_await list_all(client, resources::events, name_space));
+      co_return std::format("pod {}: {}", kube::name_of(*unready), reason_of_pod(*unready, events));
+    }
+    wait.report("waiting for the pods of " + claim);
+    CO_TRY(co_await wait.next());
+  }
+}
+
+std::string list_unready(const WorkloadStates& workloads) {
+  std::string text;
+  for (const WorkloadState& state : workloads) {
+    if (!state.is_ready)
+      text += std::format("{} is not ready: {}\n", identity_of(state.object->saved), state.reason);
+  }
+  return text;
+}
+
+json::Array workload_rows(const WorkloadStates& workloads) {
+  json::Array rows;
+  for (const WorkloadState& state : workloads) {
+    const json::Value& saved = state.object->saved;
+    rows.push_back(json::Object{{"kind", kind_name(saved)},
+                                {"namespace", kube::namespace_of(saved)},
+                                {"name", kube::name_of(saved)},
+                                {"ready", state.is_ready},
+                                {"reason", state.reason}});
+  }
+  return rows;
+}
+
+}  // namespace tripod::operations::objects
