@@ -93,35 +93,47 @@ def test_sqlite_with_a_rollback_journal(t):
     check_sqlite(started(t), "delete")
 
 
-def test_postgresql(t):
-    lab, stopped, rows = started(t), threading.Event(), [ROWS]
+def check_postgresql(lab, claim, script, second_claim=None):
+    stopped, rows = threading.Event(), [ROWS]
     lab.import_image(lab.images["postgres"], POSTGRES_IMAGE)
 
     def start():
-        lab.start_pod("postgres", "postgres", ["sh", "-c", postgres.START], image=POSTGRES_IMAGE, hostNetwork=True,
+        lab.start_pod(claim, claim, ["sh", "-c", script], image=POSTGRES_IMAGE, second_claim=second_claim, hostNetwork=True,
                       securityContext={"runAsUser": 65534})
         return lab.until("PostgreSQL listens", lambda: postgres.Connection(types.SimpleNamespace(address=lab.address(2))))
 
     def commit(connection):
         while not stopped.wait(-time.monotonic() % COMMIT_SECONDS):
             connection.query(INSERT.format(10))
+            if second_claim:
+                connection.query("select pg_switch_wal(); checkpoint")
             rows[0] += 10
     with start() as connection, concurrent.futures.ThreadPoolExecutor(1) as thread:
         connection.query(f"create extension amcheck; create table states(name text, value text); {INSERT.format(ROWS)}")
         connection.query("create index names on states(name)")
         writer = thread.submit(commit, connection)
         try:
-            backups = make_backups(lab, "postgres", lambda: rows[0])
+            backups = make_backups(lab, claim, lambda: rows[0])
         finally:
             stopped.set()
         writer.result()
     for backup, least in backups.items():
-        restore(lab, "postgres", backup)
+        for each in filter(None, (claim, second_claim)):
+            restore(lab, each, backup)
         with start() as connection:
             connection.query("select bt_index_parent_check('names', true)")
             assert connection.query("select msg from verify_heapam('states')") == [], backup
             count = int(connection.query("select count(value) from states")[0])
             assert count >= least and count % 10 == 0, (backup, count, least)
+    lab.kubectl("delete", "pod", claim)
+
+
+def test_postgresql(t):
+    check_postgresql(started(t), "postgres", postgres.START)
+
+
+def test_postgresql_with_its_log_on_a_second_claim(t):
+    check_postgresql(started(t), "split", postgres.START_WITH_SECOND_CLAIM, "split-log")
 
 
 def test_a_bound_of_zero_never_pauses_and_says_so(t):

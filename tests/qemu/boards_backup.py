@@ -114,7 +114,7 @@ def test_one_claim_is_restored_once_its_pods_have_stopped(t):
         lab.scale(name, 0)
         lab.until("it is unmounted", lambda name=name: not lab.volumes().get(name, {}).get("mounted"))
         done = tripod(lab, "volume", "restore", f"default/{name}", "--backup", lab.backup, stdin="yes\n")
-        assert name != "notes" or "has now, also those that are newer" in done.err, done
+        assert name != "notes" or "are set aside" in done.err, done
         lab.scale(name, 1)
     assert listings(lab) == lab.listings
 

@@ -52,7 +52,8 @@ Task<Result<json::Array>> list_all_pods(Context* context, const Cluster* cluster
   json::Array pods;
   kube::ListOptions options;
   options.limit = 50;
-  kube::Pager pager(session.client(), resources::pods, "", options);
+  kube::Client client = session.client();
+  kube::Pager pager(client, resources::pods, "", options);
   while (true) {
     const bool has_page = CO_TRY(co_await pager.next());
     if (!has_page) co_return pods;

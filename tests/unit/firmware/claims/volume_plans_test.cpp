@@ -39,8 +39,16 @@ health::InventoryEntry folder_on_a(std::string claim, std::string path, Presence
       {"a"}};
 }
 
-TEST(ClaimRestorePlan, loses_the_present_files_unless_the_claim_moves) {
+TEST(ClaimRestorePlan, sets_the_present_files_aside_and_needs_room_for_both) {
   ClaimRestoreFacts facts = local_restore();
+  EXPECT_THAT(plan_claim_restore(facts, {}).value().losses, testing::IsEmpty());
+  facts.lacking_bytes = 1;
+  EXPECT_FALSE(plan_claim_restore(facts, {}));
+}
+
+TEST(ClaimRestorePlan, loses_files_that_cannot_be_set_aside_unless_the_claim_moves) {
+  ClaimRestoreFacts facts = local_restore();
+  facts.why_not_kept = "an old board";
   const Plan plan = plan_claim_restore(facts, {}).value();
   ASSERT_EQ(plan.losses.size(), 1U);
   EXPECT_EQ(plan.losses[0].subject, "shop/db");
@@ -64,8 +72,10 @@ TEST(ClaimRestorePlan, stops_only_pods_that_return_and_only_if_asked) {
 }
 
 TEST(ClaimRestorePlan, a_volume_must_take_the_data_and_be_lost_if_that_is_asked) {
-  ClaimRestoreFacts facts{
-      .claim = "shop/db", .saved_bytes = 1000, .volume = volume_in("Unavailable")};
+  ClaimRestoreFacts facts{.claim = "shop/db",
+                          .why_not_kept = "it is off",
+                          .saved_bytes = 1000,
+                          .volume = volume_in("Unavailable")};
   EXPECT_TRUE(plan_claim_restore(facts, {}).value().loses(LossKind::claim_data));
   EXPECT_EQ(details_of(plan_claim_restore(facts, {.if_lost = true}).error()).field, "if-lost");
   facts.volume = volume_in("Lost");

@@ -110,6 +110,7 @@ TEST_F(ExportFolderTest, EveryFlippedByteAndEveryCutIsNoticed) {
       std::string flipped = whole;
       flipped[at] ^= 1;
       for (const std::string& damaged : {flipped, whole.substr(0, at)}) {
+        if (damaged + "\n" == whole) continue;  // as some editors save it
         put(file, damaged);
         ASSERT_FALSE(contents()) << file << " at " << at;
       }
@@ -117,6 +118,23 @@ TEST_F(ExportFolderTest, EveryFlippedByteAndEveryCutIsNoticed) {
     put(file, whole);
   }
   EXPECT_TRUE(contents());
+}
+
+TEST_F(ExportFolderTest, SavingItAgainIsNoEdit) {
+  const auto with_returns = [](const std::string& text) { return join(split(text, '\n'), "\r\n"); };
+  const auto as_utf16 = [](const std::string& text) {
+    std::string wide = "\xff\xfe";
+    for (const char c : text) wide += {c, '\0'};
+    return wide;
+  };
+  for (const std::string file : {"export.json", "source.jsonl", "SHA256SUMS", service_file}) {
+    const std::string whole = text_of(file);
+    for (const std::string& again : {"\xef\xbb\xbf" + whole, with_returns(whole), whole + "\n\n",
+                                     std::string(trim(whole)), as_utf16(with_returns(whole))}) {
+      put(file, again);
+      EXPECT_EQ(refusal(), "accepted") << file;
+    }
+  }
 }
 
 TEST_F(ExportFolderTest, AnAcceptedEditKeepsWhatTheFileDoesNotShow) {

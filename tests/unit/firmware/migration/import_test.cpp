@@ -196,6 +196,26 @@ TEST_F(ImportPlan, longhorn_keeps_its_name_and_its_claims_fit_replicated_volumes
   EXPECT_THAT(boards(), ElementsAre("board-3"));
 }
 
+TEST_F(ImportPlan, files_keep_their_modes_if_the_old_volume_ignored_the_group_of_their_pod) {
+  const std::string origin =
+      "metadata: {annotations: {pv.kubernetes.io/provisioned-by: rancher.io/local-path}}, spec: ";
+  for (const auto& [name, spec] : {std::pair("ignores", "{hostPath: {path: /a}}"),
+                                   std::pair("applies", "{local: {path: /b}}")}) {
+    add_claim(name, "local-path", "pi-1", origin + spec);
+    add_deployment(std::format("user-{}", name),
+                   std::format("securityContext: {{fsGroup: 7}}, volumes: "
+                               "[{{persistentVolumeClaim: {{claimName: {}}}}}]",
+                               name));
+  }
+  target.can_keep_modes = true;
+  ASSERT_EQ(make(), "");
+  EXPECT_THAT(field("ignores", "/metadata/annotations"), HasSubstr("tripod.dev/keep-modes"));
+  EXPECT_THAT(field("applies", "/metadata/annotations"), testing::Not(HasSubstr("keep-modes")));
+  target.can_keep_modes = false;
+  ASSERT_EQ(make(), "");
+  EXPECT_THAT(plan.warnings, testing::Contains(HasSubstr("shop/ignores ignored fsGroup")));
+}
+
 TEST_F(ImportPlan, a_claim_changes_its_class_if_the_old_name_is_taken) {
   add_claim("data", "local-path", "pi-1");
   request.classes = {"local-path=replicated"};
