@@ -21,6 +21,7 @@ struct StoredBackup {
   std::vector<std::string> inconsistent_claims = {};
   /// Each is of one moment, but not of the same as the other claims of its pod.
   std::vector<std::string> apart_claims = {};
+  bool is_grouped = false;  // releases up to 0.4.0 have saved all claims apart
 };
 
 /// From a name such as "tripod-01234567-20261231T070000Z".

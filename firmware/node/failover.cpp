@@ -66,8 +66,8 @@ Failover::Failover(const Config& config, Dependencies dependencies, os::World wo
           .membership = [member = dependencies.member] { return membership_of(*member); },
           .pods = {std::bind_front(&kubelet::Kubelet::resync_pod, &kubelet),
                    std::bind_front(&kubelet::Kubelet::evict_pod, &kubelet),
-                   [&kubelet](std::uint64_t bytes) {
-                     return kubelet::make_room_for_copy(&kubelet.commons(), bytes);
+                   [&kubelet](std::uint64_t bytes, bool is_needed) {
+                     return kubelet::make_room_for_copy(&kubelet.commons(), bytes, is_needed);
                    },
                    [&kubelet](const std::string& path) {
                      return kubelet.commons().volume_users.contains(path);

@@ -14,6 +14,8 @@ namespace tripod::protocol {
 
 inline constexpr std::chrono::days replaced_data_lifetime{7};
 inline constexpr const char* replaced_data_folder = "/replaced";
+/// A download is beside the folder of its claim.
+inline constexpr std::string_view download_suffix = ".restoring";
 inline constexpr std::size_t replaced_record_bytes_max = 16 << 10;
 
 struct ReplacedData {

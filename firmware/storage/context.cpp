@@ -31,10 +31,10 @@ std::int64_t new_generation(os::Entropy& entropy) {
   return static_cast<std::int64_t>(entropy.next() >> 2 << 1);
 }
 
-Task<bool> make_room(Context* context, std::uint64_t bytes) {
+Task<bool> make_room(Context* context, std::uint64_t bytes, bool is_needed) {
   constexpr std::uint64_t margin_bytes = 16 << 20;  // for what others write meanwhile
   if (!context->pods.make_room) co_return false;
-  co_return co_await context->pods.make_room(bytes + margin_bytes);
+  co_return co_await context->pods.make_room(bytes + margin_bytes, is_needed);
 }
 
 Task<Result<std::string>> run_job(Context* context, os::ReplicaJob job) {

@@ -22,7 +22,8 @@ struct PodHooks {
   std::function<void(const std::string&)> retry_mount;
   std::function<void(const std::string&, std::string message)> evict;
   /// Removes unused images until `bytes` more leave 15 % of the disk free. False: they do not.
-  std::function<Task<bool>(std::uint64_t bytes)> make_room = {};
+  /// If that `is_needed`, data that restores have replaced give way, too.
+  std::function<Task<bool>(std::uint64_t bytes, bool is_needed)> make_room = {};
   /// Whether a pod has that folder of a local volume, even one that the API no longer knows.
   std::function<bool(const std::string&)> uses_folder = {};
 };
@@ -55,7 +56,7 @@ struct Context {
 std::int64_t new_generation(os::Entropy& entropy);
 
 /// Has unused images removed, so that a copy can take `bytes` more.
-Task<bool> make_room(Context* context, std::uint64_t bytes);
+Task<bool> make_room(Context* context, std::uint64_t bytes, bool is_needed);
 /// Returns what it says. A job that does not end in time is killed.
 Task<Result<std::string>> run_job(Context* context, os::ReplicaJob job);
 Task<Result<os::CopyHeader>> inspect_copy(Context* context, std::string volume, std::int64_t copy);

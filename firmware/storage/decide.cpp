@@ -14,11 +14,6 @@ bool is_up(const View& view, std::string_view board) {
   return presence_of(view.boards, board) == Presence::up;
 }
 
-bool has_space(const Record& record, const View& view) {
-  const bool holds_current = record.previous.board == view.self && record.previous_session > 0;
-  return view.local.spare_bytes + (holds_current ? 0 : view.local.other_bytes) >= record.size_bytes;
-}
-
 bool must_stop(const Record& record, const View& view) {
   const os::ReplicaState& local = view.local;
   const Copy* own = record.copy_of(view.self);
@@ -276,6 +271,11 @@ bool is_primary_here(const Record& record, const View& view) {
 Presence presence_of(const Boards& boards, std::string_view board) {
   const auto found = boards.find(board);
   return found == boards.end() ? Presence::removed : found->second;
+}
+
+bool has_space(const Record& record, const View& view) {
+  const bool holds_current = record.previous.board == view.self && record.previous_session > 0;
+  return view.local.spare_bytes + (holds_current ? 0 : view.local.other_bytes) >= record.size_bytes;
 }
 
 std::uint64_t needed_room(const Record& record, const View& view) {

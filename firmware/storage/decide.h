@@ -60,6 +60,8 @@ struct Erase {};
 using Step = std::variant<Wait, Verb, Record, Erase>;
 
 Step next_step(const Record& record, const View& view);
+/// Whether a new copy fits here, if need be in place of a stale one.
+bool has_space(const Record& record, const View& view);
 /// The bytes that this board is about to take for a new or larger copy, if it lacks them; else 0.
 std::uint64_t needed_room(const Record& record, const View& view);
 /// The job that runs beside next_step().

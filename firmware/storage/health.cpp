@@ -91,7 +91,6 @@ std::vector<Warning> warnings_of(const Record& record, const Boards& boards, std
                         "delete files, or raise the claim's storage request"});
   }
   for (const auto& [copy, path] : local.kept) {
-    if (path.contains(".replaced.")) continue;  // by a restore, and it expires
     warnings.push_back(
         {"VolumeCopyKept",
          std::format("the copy on {} {}, and is kept as {}", self,

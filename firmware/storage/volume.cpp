@@ -74,12 +74,13 @@ Task<Result<Duration>> Volume::sync() {
   if (const std::uint64_t bytes = needed_room(*record, view);
       bytes > 0 && context_.world.clock.now() >= request_room_at_) {
     request_room_at_ = MonotonicTime::max();
+    const bool is_needed = local_.exists || !has_space(*record, view);
     // Without room, a new copy would be given up. An attached one must not wait for the disk.
     if (!local_.active && own != nullptr && !local_.exists) {
-      co_await request_room(bytes);
+      co_await request_room(bytes, is_needed);
       co_return Duration::zero();
     }
-    jobs_->spawn(request_room(bytes));
+    jobs_->spawn(request_room(bytes, is_needed));
   }
   Step step = next_step(*record, view);
   cleans_up_ = is_one_of(step, {Verb::prune, Verb::end_transfer});
@@ -101,8 +102,8 @@ Task<Result<Duration>> Volume::sync() {
   co_return is_idle ? idle_period : busy_period;
 }
 
-Task<void> Volume::request_room(std::uint64_t bytes) {
-  const bool has_room = co_await make_room(&context_, bytes);
+Task<void> Volume::request_room(std::uint64_t bytes, bool is_needed) {
+  const bool has_room = co_await make_room(&context_, bytes, is_needed);
   request_room_at_ = context_.world.clock.now() + (has_room ? retry_delay : idle_period);
   if (has_room) woken_.notify();
 }

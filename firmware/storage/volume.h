@@ -58,7 +58,7 @@ class Volume {
   Task<Result<>> keep(KeptCopy copy, std::string claim);
   void mark_if_dropped(const Record& record);
   void cancel_impossible_repair(const Record& record);
-  Task<void> request_room(std::uint64_t bytes);
+  Task<void> request_room(std::uint64_t bytes, bool is_needed);
   Task<void> mark_dropped(std::string attachment);
   Task<void> run_file_system_job(os::ReplicaJob job);
   Task<Result<>> wait_until_usable();

@@ -15,7 +15,7 @@ from harness import run
 from pod_machines import Place
 
 SEED, ROUNDS = int(os.environ.get("TRIPOD_SEED", "1")), int(os.environ.get("TRIPOD_ROUNDS", "1"))
-PLACE, CLUSTER, SECONDS_MAX = Place(2), False, 400 * ROUNDS
+PLACE, CLUSTER, LONG, SECONDS_MAX = Place(2), False, True, 400 * ROUNDS
 CLAIMS, DISK_BYTES, DATA_BYTES = ("notes", "photos"), 1500 << 20, 24 << 20
 RESERVED_PERCENT = 12  # the kubelet evicts below 10
 
@@ -89,15 +89,19 @@ class Model:
         after = {each: describe(folder) for each, folder in self.folders.items()}
         is_replaced, now_kept = after[claim] == wanted, [self.files_of(each) for each in self.listed().values()]
         print(f"         {words[0]} {claim}: exit code {code}, {'replaced' if is_replaced else 'unchanged'}, {len(now_kept)} kept", flush=True)
+        if code != 0:
+            print("           " + " ".join(command.lines[-2:]), flush=True)
         assert after == before | ({claim: wanted} if is_replaced else {}), ("bytes outside the plan have changed", command.lines)
         assert is_replaced or code != 0, ("it has reported a success", command.lines)
+        assert not is_replaced or not any("run it again" in line for line in command.lines), ("it advises a repetition", command.lines)
         assert at_exit == after[claim] or code == -signal.SIGKILL, ("the files have changed after the command's end", command.lines)
         assert before[claim] in [after[claim], *now_kept], ("the replaced files are not listed", command.lines)
         lost = [each for each in kept if each not in [after[claim], *now_kept]]
         assert not lost or self.is_disk_full, ("replaced files have gone without need", command.lines)
         self.ballast.unlink(missing_ok=True)
         self.is_disk_full = False
-        self.lab.kubectl("scale", f"deploy/{claim}", "--replicas=1")
+        if code == -signal.SIGKILL:  # the hold would last two minutes
+            self.lab.kubectl("annotate", f"pvc/{claim}", "tripod.dev/held-until-")
         self.lab.wait_application(claim)
         assert self.lab.shell(f"deploy/{claim}", f"cat /{claim}/data") == (self.folders[claim] / "data").read_text().strip()
         assert self.pods("bystander") == self.bystander, "another pod was evicted"

@@ -177,7 +177,8 @@ def test_a_claim_is_replaced_whole_or_not_at_all(t):
     assert describe(lab.photos) == changed
     STORE.files = files
     lab.tripod("volume", "restore", "default/photos", "--yes")
-    assert describe(lab.photos) == saved and list(lab.photos.parent.iterdir()) == [lab.photos]
+    aside, = set(lab.photos.parent.iterdir()) - {lab.photos}
+    assert describe(lab.photos) == saved and describe(aside) == changed
     assert (lab.photos / "a b/image").stat().st_blocks * 512 < 1_000_000
 
 
@@ -185,6 +186,7 @@ def test_an_interrupted_restore_ends_on_the_board_too(t):
     lab = serve(t)
     (lab.photos / "newer").write_text("in no backup")
     changed, downloads, released = describe(lab.photos), threading.Event(), threading.Event()
+    folders = set(lab.photos.parent.iterdir())
 
     def hold_photo(_, path):
         if len(STORE.files.get(path, b"")) > 1_500_000 and not released.is_set():
@@ -194,10 +196,10 @@ def test_an_interrupted_restore_ends_on_the_board_too(t):
     STORE.on_request = hold_photo
     t.cleanups.callback(released.set)
     with lab.background("volume", "restore", "default/photos", "--yes") as command:
-        assert downloads.wait(60) and len(list(lab.photos.parent.iterdir())) == 2, command.lines
+        assert downloads.wait(60) and set(lab.photos.parent.iterdir()) > folders, command.lines
         command.child.terminate()  # a run in the background of a shell ignores SIGINT
         assert command.child.wait(60) != 0
-    assert list(lab.photos.parent.iterdir()) == [lab.photos] and "warning" not in str(command.lines), command.lines
+    assert set(lab.photos.parent.iterdir()) == folders and "warning" not in str(command.lines), command.lines
     assert "held-until" not in lab.kubectl("get", "pvc", "photos", "-o=json").out
     released.set()
     lab.tripod("backup", "--now")  # a board runs one job of a claim at a time

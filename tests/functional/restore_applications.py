@@ -7,7 +7,7 @@ import image_files
 import pod_lab
 from pod_machines import Place
 
-PLACE, CLUSTER, SECONDS_MAX = Place(), False, 240
+PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 240
 # At any moment, the second count is the first one, or one behind.
 COUNTER = "n=0; while :; do n=$((n + 1)); for d in /first /second; do echo $n >$d/new; mv $d/new $d/count; done; usleep 20000; done"
 
@@ -89,15 +89,14 @@ def test_files_outside_claims_are_named_before_they_are_erased(t):
         return {each["path"]: each["bytes"] for each in hub.get("files", [])}
 
     def plan():
-        done = lab.tripod("reboot", "board-1", "--dry-run", "-o=json").json()
-        return [each["bytes"] for each in done["plan"]["losses"] if each["subject"].startswith("home/hub-")], "apps accept" in str(done)
+        done = lab.tripod("reboot", "board-1", "--dry-run", "-o=json")
+        return [each["bytes"] for each in done.json()["plan"]["losses"] if each["subject"].startswith("home/hub-")], "apps accept" in done.err
     assert files() == {} and plan() == ([], False)
     lab.shell("deploy/hub", "head -c 3000 /dev/zero >/config/automations; head -c 500 /dev/zero >/library/book", "home")
     assert files() == {"/config": 3000, "/library": 500}
-    losses, asks = plan()
-    assert 500 in losses and asks
+    assert plan() == ([3000, 500], True)
     lab.tripod("apps", "accept", "home/hub", "loses-data")
-    assert plan() == (losses, False)
+    assert plan() == ([3000, 500], False)
 
 
 def test_sparse_files_stay_sparse(t):

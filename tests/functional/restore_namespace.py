@@ -202,7 +202,8 @@ def test_a_deleted_namespace_comes_back_after_interruptions(t):
     (photos / "newer").touch()
     lab.kubectl("delete", "validatingwebhookconfiguration/down")
     outcomes, plan = restore(lab, "--namespace=shop")
-    assert [outcomes[f"shop/{name}"] for name in ("photos", "wiki", "films", "cache")] == ["kept", "rebound", "rebound", "empty"], plan
+    assert [outcomes[f"shop/{name}"] for name in ("photos", "wiki", "films", "cache")] == ["kept"] * 4, plan
+    assert [get(lab, f"pvc/{name}")["spec"].get("volumeName") for name in ("wiki", "films", "cache")] == ["pvc-wiki", "pvc-films", None]
     assert (photos / "newer").exists() and (folder_of(lab, "wiki") / "newer").exists() and "ConfigMap/obsolete" not in outcomes
     widget, login = lab.kubectl("get", "--raw=/apis/lab.test/v2/namespaces/shop/widgets/db").json(), get(lab, "secret/login")
     assert widget["spec"] == {"size": 3} and base64.b64decode(login["data"]["password"]) == b"secret"

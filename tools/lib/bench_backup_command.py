@@ -1,6 +1,6 @@
 """A board's backup of a local-path claim, beside restic run by hand on the same files. Both go to rclone's REST server on this machine.
 The ratios are to restic by hand with `check` and `forget --prune`. In the first rounds all backups stay, and in each later one the oldest
-expires. Needs root and conda-forge, and four times the size on the disk."""
+expires. Then sparse files are restored. Needs root and conda-forge, and four times the size on the disk."""
 
 import argparse
 import concurrent.futures
@@ -145,6 +145,30 @@ def compare(folder: Path, empty_repository: Path, count: int, preset: str, optio
             yield f"| {count:,} | {name} | {100 * sent / (count * size):.2f} % | {times} | {memory >> 20} MiB |"
 
 
+def compare_sparse_restores(folder: Path, empty_repository: Path, options: argparse.Namespace) -> Iterator[str]:
+    with board_with_server(folder, options.preset) as lab:
+        data, passphrase = claim_folders.add_claim(lab, "data", lab.boards[0]), folder / "passphrase"
+        passphrase.write_text(PASSPHRASE)
+        shutil.copytree(empty_repository, folder / "served/sparse")
+        repository = f"rest:http://{lab.subnet}.1:{PORT}/sparse"
+        lab.tripod("config", "set", f"backup.target=restic:{repository}", f"backup.passphrase-file=@{passphrase}")
+        restic = [peer("restic"), "-r", repository, "-p", passphrase, "--no-cache"]
+
+        def by_hand() -> None:
+            target = tempfile.mkdtemp(dir=folder)
+            run([*restic, "restore", "--sparse", "--target", target, "--path=/run/tripod-claims/default/data", "latest"], timeout=3000)
+            run(["sync", "--file-system", target])
+        for count in (100, 10_000):
+            for number in range(count):
+                (data / str(number)).write_bytes(os.urandom(8192))
+                os.truncate(data / str(number), 1 << 20)
+            lab.tripod("backup", "--now")
+            sides = (by_hand, lambda: lab.tripod("volume", "restore", "default/data", "--yes"))
+            rounds = [[measure(folder / "served", work).seconds for work in sides] for _ in range(options.rounds)]
+            plain, own = map(statistics.median, zip(*rounds))
+            yield f"| {count:,} | {plain:.1f} s | {own:.1f} s | {own / plain:.2f} |"
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(prog="tools/bench backup", description=__doc__)
     parser.add_argument("--mib", type=int, default=2048, help="the size of the claim")
@@ -165,6 +189,9 @@ def main() -> None:
         for count, preset in itertools.product((options.files, 10 * options.files), presets):
             with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as folder:
                 lines += compare(Path(folder), Path(empty), count, preset, options)
+        lines += ["", "| sparse files of 1 MiB | `restic restore --sparse` and `sync` | `tripod volume restore` | ratio |", "|---|---|---|---|"]
+        with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as folder:
+            lines += compare_sparse_restores(Path(folder), Path(empty), options)
     print(*lines, sep="\n")
     if options.write:
         bench_page.write("backup", "\n".join(lines),

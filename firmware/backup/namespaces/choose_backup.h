@@ -10,7 +10,7 @@ namespace tripod::operations {
 
 /// A Namespace has the backup's name here while it is being restored. A claim has the backup's time
 /// here until its data are in place, and then in `restored_annotation`.
-inline constexpr std::string_view restoring_annotation = kube::restore_hold_key;
+using kube::restoring_annotation;
 inline constexpr std::string_view restored_annotation = "tripod.dev/restored-from";
 
 struct NamespaceBackup {

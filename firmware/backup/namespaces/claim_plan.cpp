@@ -201,7 +201,8 @@ Result<PlannedClaim> plan_claim(objects::PlannedObject& object, const json::Valu
   PlannedClaim claim{.object = &object};
   find_saved_volume(claim, facts.backup->saved);
   claim.target = {.claim = kube::key_of(object.saved), .kind = claim.saved.kind};
-  for (const std::string_view key : {restoring_annotation, restored_annotation})
+  for (const std::string_view key :
+       {restoring_annotation, kube::restore_hold_key, restored_annotation})
     json::erase(object.object, {"metadata", "annotations", key});
   const json::Value present = existing != nullptr ? *existing : json::Value();
   const std::string volume = text_at(present, "spec", "volumeName");
@@ -244,6 +245,7 @@ Result<PlannedClaim> plan_claim(objects::PlannedObject& object, const json::Valu
   claim.data = ClaimData::restored;
   claim.has_volume = find_named(facts.volumes, volume) != nullptr;
   kube::set_annotation(object.object, restoring_annotation, facts.backup->time);
+  kube::set_annotation(object.object, kube::restore_hold_key, "true");
   if (claim.saved.kind == Claim::Kind::local) {
     plan_local_volume(claim, facts, volume.empty() ? unused_name : volume);
     return claim;

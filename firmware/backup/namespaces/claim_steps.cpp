@@ -109,6 +109,7 @@ Task<Result<>> provide_claim(NamespaceRestore* restore, PlannedClaim* claim) {
     CO_TRY(co_await objects::modify_planned(
         restore->client(), claim->object, [&](json::Value& object) {
           json::erase(object, {"metadata", "annotations", restoring_annotation});
+          json::erase(object, {"metadata", "annotations", kube::restore_hold_key});
           kube::set_annotation(object, restored_annotation, restore->backup.time);
         }));
   }

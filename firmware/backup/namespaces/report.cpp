@@ -136,11 +136,14 @@ Plan describe_namespace_plan(const NamespaceRestore& restore) {
   }
   for (const Board& board : restore.cluster->boards) {
     std::int64_t bytes = 0;
+    std::int64_t copy_bytes = 0;  // the cluster chooses their boards
     for (const PlannedClaim& claim : restore.claims) {
+      if (claim.restores(Claim::Kind::replicated)) copy_bytes += claim.size_bytes;
       if (claim.restores(Claim::Kind::local) && claim.target.node == board.name)
         bytes += claim.target.used_bytes;
     }
-    plan.add(plan_giving_way(board, bytes));
+    plan.add(copy_bytes > 0 ? plan_giving_way_to_copy(board, bytes + copy_bytes)
+                            : plan_giving_way(board, bytes));
   }
   plan.action = printable(trim(text));
   return plan;

@@ -14,6 +14,7 @@ namespace {
 constexpr std::string_view claim_count_tag = "claims=";
 constexpr std::string_view volume_tag = "volume=";
 constexpr std::string_view apart_tag = "apart=";
+constexpr std::string_view grouped_tag = "grouped";
 constexpr std::string_view sequence_tag = "sequence=";
 
 /// An application that has lost its files soon writes a few new ones.
@@ -54,6 +55,7 @@ std::vector<std::string> state_snapshot_flags(std::size_t claims, const StoredBa
                                  std::format("--tag={}{}", claim_count_tag, claims),
                                  std::format("--tag={}{}", sequence_tag, backup.sequence)};
   if (!backup.is_complete) flags.emplace_back("--tag=incomplete");
+  flags.push_back(std::format("--tag={}", grouped_tag));
   for (const std::string& claim : backup.apart_claims)
     flags.push_back(std::format("--tag={}{}", apart_tag, claim));
   return flags;
@@ -89,6 +91,7 @@ Result<RepositorySnapshots> parse_snapshots(std::string_view printed) {
       if (tag.starts_with(volume_tag)) snapshot.volume = tag.substr(volume_tag.size());
       if (tag.starts_with(namespace_tag))
         snapshot.namespaces.emplace_back(tag.substr(namespace_tag.size()));
+      if (tag == grouped_tag) snapshot.is_grouped = true;
       if (tag.starts_with(apart_tag))
         snapshot.apart_claims.emplace_back(tag.substr(apart_tag.size()));
       if (tag.starts_with(sequence_tag))
@@ -125,6 +128,7 @@ std::vector<StoredBackup> backups_in(const RepositorySnapshots& snapshots, WallT
     StoredBackup backup = parse_backup_name(state.backup).value();
     backup.is_complete = !state.is_incomplete;
     backup.sequence = state.sequence;
+    backup.is_grouped = state.is_grouped;
     backup.apart_claims = state.apart_claims;
     std::set<std::string_view> paths;
     for (const RepositorySnapshot& part : snapshots) {
@@ -203,7 +207,7 @@ std::string last_backup_together(const RepositorySnapshots& snapshots,
   for (const RepositorySnapshot& each :
        history_of(snapshots, backups, claim.snapshot_path(), claim.volume)) {
     const StoredBackup& backup = *std::ranges::find(backups, each.backup, &StoredBackup::name);
-    if (each.quality == SnapshotQuality::good &&
+    if (each.quality == SnapshotQuality::good && backup.is_grouped &&
         !std::ranges::contains(backup.apart_claims, claim.claim))
       return each.backup;
   }

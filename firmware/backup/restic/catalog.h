@@ -32,6 +32,7 @@ struct RepositorySnapshot {
   // Of a state snapshot. Release 0.3.0 has recorded none.
   std::vector<std::string> namespaces = {};
   std::vector<std::string> apart_claims = {};  // as in StoredBackup
+  bool is_grouped = false;
 };
 using RepositorySnapshots = std::vector<RepositorySnapshot>;
 

@@ -87,7 +87,7 @@ Task<Result<>> fill_download(const ClaimJob* job, const Restic* restic) {
   const ClaimRequest& request = job->request;
   boards::PodGround ground;
   const std::int64_t room_bytes = CO_TRY(make_room_for_download(*job));
-  // If the kubelet deletes the download meanwhile, restic makes its folders again, but not this one.
+  // If the kubelet deletes the download meanwhile, restic makes all folders again but this.
   const std::string witness = download_folder_of(request.claim) + "/begun";
   CO_TRY(ground.make_folder(witness, 0700, {}));
   CO_TRY(renew_download(*job));
@@ -132,7 +132,7 @@ Task<Result<ClaimResult>> download_claim_folder(const ClaimJob* job, const Resti
   result.is_kept = !job->request.replaces && !ground.kind_of(claim.path).empty();
   if (result.is_kept) co_return result;
   if (!job->request.saved.error.empty()) co_return refuse("{}", job->request.saved.error);
-  CO_TRY(check_folder_unused(claim, claim.path));
+  CO_TRY(co_await await_folder_unused(job));
   CO_TRY(discard_download(*job));
   CO_TRY(ground.make_folder(management::folder_of(claim.path), 0700, {}));
   const Result<> filled = co_await fill_download(job, restic);

@@ -82,16 +82,20 @@ std::vector<ClaimGroup> group_by_pods(const std::vector<Claim>& claims, const js
   return group_by_label(claims, labels);
 }
 
-Task<std::vector<ClaimGroup>> find_claim_groups(Context* context, const Cluster* cluster,
-                                                std::vector<Claim> claims) {
+std::vector<ClaimGroup> group_by_namespace(const std::vector<Claim>& claims) {
   std::vector<std::string> namespaces;
   namespaces.reserve(claims.size());
   for (const Claim& claim : claims) namespaces.push_back(claim.name_space());
-  std::vector<ClaimGroup> by_namespace = group_by_label(claims, namespaces);
+  return group_by_label(claims, namespaces);
+}
+
+Task<Result<std::vector<ClaimGroup>>> find_claim_groups(Context* context, const Cluster* cluster,
+                                                        std::vector<Claim> claims) {
+  std::vector<ClaimGroup> by_namespace = group_by_namespace(claims);
   if (by_namespace.size() == claims.size()) co_return by_namespace;
-  const auto pods = co_await async::with_timeout(context->world.clock, pod_listing_timeout,
-                                                 list_all_pods(context, cluster));
-  co_return pods ? group_by_pods(claims, *pods) : by_namespace;
+  const json::Array pods = CO_TRY(co_await async::with_timeout(
+      context->world.clock, pod_listing_timeout, list_all_pods(context, cluster)));
+  co_return group_by_pods(claims, pods);
 }
 
 std::string obstacle_to_one_job(const std::vector<Board>& boards) {
@@ -106,8 +110,7 @@ std::string obstacle_to_one_job(const std::vector<Board>& boards) {
 }
 
 Task<Result<bool>> OpenSnapshots::open(Context* context, const Cluster* cluster, Volume volume) {
-  std::optional<Transfer> snapshot = CO_TRY(co_await with_keepalive(
-      context, [this] { return keep_open(); }, start_snapshot(context, cluster, volume)));
+  std::optional<Transfer> snapshot = CO_TRY(co_await start_snapshot(context, cluster, volume));
   if (snapshot) by_volume.emplace(volume.name, std::move(*snapshot));
   co_return snapshot.has_value();
 }

@@ -93,7 +93,9 @@ Task<Result<ClaimResult>> perform_claim_job(Context* context, const node::Config
       co_return ClaimResult();
     case discard: co_return discard_claim_data(job);
     case snapshot: co_return co_await snapshot_claims(&job);
-    case swap: co_return swap_claim_folder(job);
+    case swap:
+      std::ignore = co_await await_folder_unused(&job);  // the swap checks, and cleans up
+      co_return swap_claim_folder(job);
     case keep: co_return keep_replicated_copy(job);
     case copy_back: co_return copy_back_replicated(job);
     case unknown:

@@ -1,5 +1,6 @@
 #include "firmware/backup/restic/claim_swap.h"
 
+#include "firmware/admin/wait.h"
 #include "firmware/claims/volumes/volume.h"
 #include "firmware/management/profile.h"
 #include "platform/base/human_size.h"
@@ -12,6 +13,7 @@ namespace tripod::operations {
 namespace {
 
 constexpr std::size_t replaced_id_digits = 8;
+constexpr Duration unmount_timeout = std::chrono::seconds(10);
 constexpr std::uint64_t copy_back_progress_bytes = 256 << 20;
 
 Result<protocol::ReplacedData> find_replaced_data(const ClaimJob& job) {
@@ -27,6 +29,11 @@ Result<protocol::ReplacedData> find_replaced_data(const ClaimJob& job) {
 Result<> remove_record(const ClaimJob& job, const std::string& id) {
   boards::PodGround ground;
   return ground.remove_tree(job.disks(ground).record_path(id));
+}
+
+Result<> check_folder_unused(const Claim& claim, const std::string& path) {
+  if (!TRY(boards::is_bound_anywhere(path))) return {};
+  return refuse_mounted(claim.claim);
 }
 
 /// Exchanges the folder at `aside` with the claim's. A pod may have mounted that just before.
@@ -72,7 +79,7 @@ std::string download_id_of(const Claim& claim) {
 }
 
 std::string download_folder_of(const Claim& claim) {
-  return claim.path + ".restoring";
+  return claim.path + std::string(protocol::download_suffix);
 }
 
 std::string downloaded_files_of(const Claim& claim) {
@@ -102,9 +109,13 @@ Result<> discard_download(const ClaimJob& job) {
   return remove_record(job, download_id_of(job.request.claim));
 }
 
-Result<> check_folder_unused(const Claim& claim, const std::string& path) {
-  if (!TRY(boards::is_bound_anywhere(path))) return {};
-  return refuse_mounted(claim.claim);
+Task<Result<>> await_folder_unused(const ClaimJob* job) {
+  const Claim& claim = job->request.claim;
+  for (Wait wait(*job->context, unmount_timeout, Milliseconds(100));;) {
+    const Result<> is_unused = check_folder_unused(claim, claim.path);
+    if (is_unused || wait.is_over()) co_return is_unused;
+    CO_TRY(co_await wait.next());
+  }
 }
 
 Result<ClaimResult> discard_claim_data(const ClaimJob& job) {

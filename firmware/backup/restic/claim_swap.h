@@ -16,8 +16,8 @@ std::string downloaded_files_of(const Claim& claim);
 Result<> record_replaced_data(const ClaimJob& job, protocol::ReplacedData data, Duration lifetime);
 Result<> delete_replaced_data(const ClaimJob& job, const protocol::ReplacedData& data);
 Result<> discard_download(const ClaimJob& job);
-/// Fails if a pod has mounted the folder at `path`.
-Result<> check_folder_unused(const Claim& claim, const std::string& path);
+/// The containers of a pod that was deleted without a grace period outlive it for a moment.
+Task<Result<>> await_folder_unused(const ClaimJob* job);
 
 // These are the actions of ClaimRequest.
 

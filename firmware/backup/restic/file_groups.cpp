@@ -19,39 +19,27 @@ Task<std::string> align_snapshots(Context* context, const OpenSnapshots* snapsho
   co_return result ? result->apart : result.error().message;
 }
 
-Task<Result<>> save_open_group(Context* context, OpenSnapshots* snapshots, ClaimGroup claims,
-                               BackupWriter* writer) {
-  const std::string apart = co_await align_snapshots(context, snapshots, claims);
-  for (const Claim& claim : claims) {
+Task<Result<>> save_file_group(Context* context, const Cluster* cluster, const Volumes* volumes,
+                               ClaimGroup group, OpenSnapshots* snapshots, BackupWriter* writer) {
+  ClaimGroup readable;
+  for (const Claim& claim : group) {
+    const Volume& volume = *std::ranges::find(*volumes, claim.volume, &Volume::name);
+    const Result<bool> is_open = co_await snapshots->open(context, cluster, volume);
+    if (is_open.value_or(false)) readable.push_back(claim);
+    if (!is_open)
+      CO_TRY(writer->end_volume({.name = volume.name,
+                                 .claim = volume.claim,
+                                 .size_bytes = volume.size_bytes,
+                                 .error = is_open.error().message}));
+  }
+  const std::string apart = co_await align_snapshots(context, snapshots, readable);
+  for (const Claim& claim : readable) {
     context->begin_step("Saving " + claim.claim);
     CO_TRY(co_await save_snapshot(context, &snapshots->by_volume.at(claim.volume),
                                   {.name = claim.volume, .claim = claim.claim, .apart = apart},
                                   writer));
   }
   co_return Result<>{};
-}
-
-Task<Result<>> save_file_group(Context* context, const Cluster* cluster, const Volumes* volumes,
-                               ClaimGroup group, BackupWriter* writer) {
-  OpenSnapshots snapshots;
-  ClaimGroup readable;
-  Result<> written;
-  for (const Claim& claim : group) {
-    const Volume& volume = *std::ranges::find(*volumes, claim.volume, &Volume::name);
-    const Result<bool> is_open = co_await snapshots.open(context, cluster, volume);
-    if (is_open.value_or(false)) readable.push_back(claim);
-    if (!is_open && written)
-      written = writer->end_volume({.name = volume.name,
-                                    .claim = volume.claim,
-                                    .size_bytes = volume.size_bytes,
-                                    .error = is_open.error().message});
-  }
-  if (written)
-    written = co_await with_keepalive(
-        context, [&] { return snapshots.keep_open(); },
-        save_open_group(context, &snapshots, std::move(readable), writer));
-  co_await snapshots.close();
-  co_return written;
 }
 
 }  // namespace
@@ -69,9 +57,15 @@ Task<Result<>> save_volumes(Context* context, const Cluster* cluster, Volumes vo
         listed != listing.claims.end())
       claim.pause_ms_max = listed->pause_ms_max;
   }
-  const std::vector<ClaimGroup> groups = co_await find_claim_groups(context, cluster, claims);
-  for (const ClaimGroup& group : groups)
-    CO_TRY(co_await save_file_group(context, cluster, &volumes, group, writer));
+  const auto groups = co_await find_claim_groups(context, cluster, claims);
+  for (const ClaimGroup& group : groups.value_or(group_by_namespace(claims))) {
+    OpenSnapshots snapshots;
+    const Result<> written = co_await with_keepalive(
+        context, [&] { return snapshots.keep_open(); },
+        save_file_group(context, cluster, &volumes, group, &snapshots, writer));
+    co_await snapshots.close();
+    CO_TRY(written);
+  }
   co_return Result<>{};
 }
 

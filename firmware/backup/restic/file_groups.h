@@ -5,7 +5,7 @@
 
 namespace tripod::operations {
 
-/// Adds each volume, or the reason why it cannot be read. Fails only if the backup cannot be written.
+/// Adds each volume, or the reason why it cannot be read. Fails only if `writer` does.
 Task<Result<>> save_volumes(Context* context, const Cluster* cluster, Volumes volumes,
                             BackupWriter* writer);
 

@@ -36,9 +36,7 @@ Task<std::string> save_in_one_job(GroupSave* save, Board board, ClaimGroup claim
   request.claim = claims.front();
   request.others.assign(claims.begin() + 1, claims.end());
   for (const Claim& claim : claims) save->context->progress(claim.claim + ": saving its files");
-  Result<ClaimResult> result = co_await with_keepalive(
-      save->context, [save] { return save->snapshots.keep_open(); },
-      run_claim_job(save->context, board, std::move(request)));
+  Result<ClaimResult> result = co_await run_claim_job(save->context, board, std::move(request));
   if (result && result->others.size() + 1 != claims.size())
     result = refuse("{} has not reported all claims", board.name);
   for (std::size_t i = 0; i < claims.size(); ++i) {
@@ -57,7 +55,8 @@ void mark_apart(SaveOutcomes& outcomes, const ClaimGroup& group, const std::stri
   }
 }
 
-Task<void> save_group(GroupSave* save, ClaimGroup group) {
+/// Returns why they are not of one moment, or nothing.
+Task<std::string> open_and_save(GroupSave* save, ClaimGroup group) {
   ClaimGroup readable;
   std::vector<Board> boards;
   for (const Claim& claim : group) {
@@ -72,7 +71,12 @@ Task<void> save_group(GroupSave* save, ClaimGroup group) {
     co_await save_in_one_job(save, boards[i], ClaimGroup(1, readable[i]));
   if (apart.empty() && !readable.empty())
     apart = co_await save_in_one_job(save, boards[0], readable);
-  mark_apart(save->outcomes, readable, apart);
+  co_return apart;
+}
+
+Task<void> save_group(GroupSave* save, ClaimGroup group) {
+  std::string apart = co_await with_keepalive(
+      save->context, [save] { return save->snapshots.keep_open(); }, open_and_save(save, group));
   // A snapshot that has run out of space or has been dropped gives errors from then on.
   for (const auto& [volume, snapshot] : save->snapshots.by_volume) {
     if (const Result<> intact = co_await snapshot.touch(false); !intact)
@@ -80,6 +84,12 @@ Task<void> save_group(GroupSave* save, ClaimGroup group) {
           wrap("its snapshot has not lasted", intact.error()).error().message;
   }
   co_await save->snapshots.close();
+  for (const Claim& claim : group) {
+    const auto found = save->outcomes.find(claim.volume);
+    if (found != save->outcomes.end() && !found->second.error.empty())
+      apart = claim.claim + " is not saved";
+  }
+  mark_apart(save->outcomes, group, apart);
 }
 
 }  // namespace
@@ -89,14 +99,14 @@ Task<SaveOutcomes> save_claim_groups(Context* context, const Cluster* cluster,
   GroupSave save{context, cluster, std::move(request)};
   std::map<std::string, std::size_t> saved_in;  // the number of its group, by volume
   std::size_t number = 0;
-  const std::vector<ClaimGroup> groups = co_await find_claim_groups(context, cluster, claims);
-  for (const ClaimGroup& group : groups) {
+  const auto groups = co_await find_claim_groups(context, cluster, claims);
+  for (const ClaimGroup& group : groups.value_or(group_by_namespace(claims))) {
     co_await save_group(&save, group);
     for (const Claim& claim : group) saved_in[claim.volume] = number;
     ++number;
   }
-  const std::vector<ClaimGroup> later = co_await find_claim_groups(context, cluster, claims);
-  for (const ClaimGroup& group : later) {
+  const auto later = co_await find_claim_groups(context, cluster, claims);
+  for (const ClaimGroup& group : later.value_or(std::vector<ClaimGroup>())) {
     const auto is_elsewhere = [&](const Claim& claim) {
       return saved_in.at(claim.volume) != saved_in.at(group.front().volume);
     };

@@ -26,11 +26,6 @@ std::string obstacle_to_keeping(const Result<Board>& primary, const Volume& volu
   return "";
 }
 
-Task<void> drop_kept_copy(Context* context, Board board, ClaimRequest request) {
-  request.action = ClaimRequest::Action::discard;
-  std::ignore = co_await run_claim_job(context, board, std::move(request));  // else it expires
-}
-
 }  // namespace
 
 Replacement::Replacement(Context* context, const Cluster* cluster, const std::string& claim,
@@ -55,6 +50,13 @@ Task<Result<>> Replacement::observe(ClaimRestoreFacts* facts) {
   const Result<Board> primary = cluster_->find(facts->volume->primary());
   facts->why_not_kept = obstacle_to_keeping(primary, *facts->volume);
   if (facts->why_not_kept.empty()) keeper_ = *primary;
+  const auto has_room = [&](const Board& board) {
+    return board.is_ready() && !board.is_worker() &&
+           free_room_for_copies(board) >= facts->volume->size_bytes;
+  };
+  if (std::ranges::any_of(cluster_->boards, has_room)) co_return Result<>{};
+  for (const Board& board : cluster_->boards)
+    facts->side_losses.add(plan_giving_way_to_copy(board, facts->volume->size_bytes));
   co_return Result<>{};
 }
 
@@ -71,7 +73,6 @@ Task<Result<>> Replacement::fill_and_keep(Transfer* upload, const ImportSource* 
   const auto kept = co_await run_claim_job(context_, *keeper_, {ClaimRequest::Action::keep, claim});
   if (!kept)
     co_return wrap("its data are unchanged, because they cannot be set aside", kept.error());
-  kept_id_ = kept->replaced;
   co_return Result<>{};
 }
 
@@ -79,15 +80,8 @@ Task<Result<std::string>> Replacement::import(const VolumeListing* listing, Volu
                                               ImportSource source) {
   ImportSource keeping = source;
   keeping.fill = [&](Transfer* upload) { return fill_and_keep(upload, &source, volume); };
-  auto board = co_await pause_.during(import_from(context_, listing, volume, std::move(keeping)));
-  // Without an answer, the import may have been committed.
-  const bool is_refused =
-      !board && (board.error() == ErrorCode::conflict || board.error() == ErrorCode::not_found);
-  if (is_refused && !kept_id_.empty())
-    co_await uncancelled(drop_kept_copy(
-        context_, *keeper_,
-        {.claim = {volume.claim, volume.name, Claim::Kind::replicated}, .replaced = kept_id_}));
-  co_return board;
+  // The kept copy stays after a failure, because only an answer may have been lost.
+  co_return co_await pause_.during(import_from(context_, listing, volume, std::move(keeping)));
 }
 
 Command Replacement::finish(Output output) {
@@ -107,16 +101,16 @@ Command Replacement::finish(Output output) {
   }
   if (ready_pods_ == 0) co_return output;
   context_->begin_step("Waiting for its pods");
-  context_->begin_work(
-      "pods",
-      {claim_ + " has its new data, but its pods were not seen to start", {}, output.remedies});
   const Session session = CO_TRY(cluster_->api(*context_));
-  const std::string why = CO_TRY(co_await objects::await_users(
-      context_, session.client(Retry::until_timeout), claim_, ready_pods_));
-  context_->end_work("pods");
+  // The data are replaced, so no error may advise to run this again.
+  context_->console.catch_interruptions();
+  const Result<std::string> waited = co_await objects::await_users(
+      context_, session.client(Retry::until_timeout), claim_, ready_pods_);
+  const std::string why = waited ? *waited : "the wait for its pods has ended early";
   json::set(output.json, {"podsReady"}, why.empty());
   if (why.empty()) co_return output;
-  output.text += printable(std::format("error: the application does not run again: {}\n", why));
+  output.text +=
+      printable(std::format("error: the application was not seen to run again: {}\n", why));
   output.exit_code = 1;
   co_return output;
 }

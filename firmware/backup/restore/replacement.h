@@ -36,7 +36,6 @@ class Replacement {
   ClaimPause pause_;
   std::int64_t ready_pods_ = 0;
   std::optional<Board> keeper_;  // of a replicated claim's present data
-  std::string kept_id_;
 };
 
 struct ListedReplacement {

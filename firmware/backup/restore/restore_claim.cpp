@@ -1,6 +1,7 @@
 #include "firmware/backup/restore/restore_claim.h"
 
 #include "firmware/admin/boards/lock.h"
+#include "firmware/backup/restic/claim_swap.h"
 #include "firmware/backup/restore/replacement.h"
 #include "firmware/backup/restore/restore_files.h"
 #include "firmware/claims/volumes/room.h"
@@ -135,7 +136,11 @@ Command restore_into_folder(const ClaimRestore* restore) {
   if (facts.has_files && !moves) facts.bytes = co_await measure_folder(context, board, claim.path);
   if (!board.status.has(protocol::Capability::replaced_data))
     facts.why_not_kept = board.name + " runs an older release";
-  const std::int64_t needed_bytes = restore->saved.used_bytes;
+  // The rest of a download that was killed is deleted first.
+  const std::optional<std::uint64_t> rest =
+      co_await measure_folder(context, board, download_folder_of(claim));
+  const std::int64_t needed_bytes = std::max<std::int64_t>(
+      0, restore->saved.used_bytes - static_cast<std::int64_t>(rest.value_or(0)));
   if (needed_bytes > 0 && !(restore->request->if_lost && facts.has_files))
     facts.lacking_bytes = needed_bytes - room_for_files(board, claim.path);
   facts.side_losses = plan_giving_way(board, needed_bytes, claim.path);

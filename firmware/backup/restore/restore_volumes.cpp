@@ -47,6 +47,7 @@ Task<Result<>> import_lost_volume(VolumeRestore* restore, const VolumeListing* l
   } else {
     const auto saved = find_saved(restore->saved, volume->name);
     if (!saved) co_return refuse("it is Lost, and the backup lacks its data");
+    if (!saved->apart.empty()) restore->context->warn(volume->claim + ": " + caveat_of(*saved));
     board = CO_TRY(co_await import_from(restore->context, listing, *volume,
                                         import_of_file(restore->context, restore->reader, *saved)));
   }

@@ -8,7 +8,7 @@
 
 namespace tripod::operations::objects {
 
-/// What a backup and an export do in their own ways. The executor calls the first two in this order.
+/// What a backup and an export do in their own ways. The first two are called in this order.
 class ObjectSource {
  public:
   virtual ~ObjectSource() = default;

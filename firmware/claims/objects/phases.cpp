@@ -82,8 +82,7 @@ bool is_behind(const json::Value& workload, const json::Value& service) {
 }
 
 bool is_injector(const json::Value& object) {
-  return kind_name(object) == mutating_webhook_kind &&
-         !pod_webhook_services(object).empty();
+  return kind_name(object) == mutating_webhook_kind && !pod_webhook_services(object).empty();
 }
 
 Phase phase_of(const PlannedObject& object,

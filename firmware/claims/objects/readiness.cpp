@@ -104,8 +104,7 @@ std::string reason_of(const json::Value& workload, std::span<const json::Value> 
   if (json::get_bool(workload, "spec", "paused")) return "it is paused";
   if (json::get_int(workload, "status", "desiredNumberScheduled") == 0)
     return "it selects no board";
-  return pod_of(workload) != nullptr ? "it lacks pods"
-                                                : "its operator has not made all its pods";
+  return pod_of(workload) != nullptr ? "it lacks pods" : "its operator has not made all its pods";
 }
 
 bool has_balancer_address(const json::Value& object) {
@@ -118,14 +117,12 @@ Task<Result<>> check_addresses(kube::Client client, ObjectPlan* plan) {
     const bool is_ingress = kind_name(object.saved) == "Ingress.networking.k8s.io";
     if (!object.is_wanted_or_kept() || (!is_ingress && !has_balancer_address(object.saved)))
       continue;
-    const json::Value stored =
-        CO_TRY(co_await find_stored(client, object.kind, &object.saved));
+    const json::Value stored = CO_TRY(co_await find_stored(client, object.kind, &object.saved));
     if (has_balancer_address(stored)) continue;
     if (is_ingress) {
       ingresses.push_back(identity_of(object.saved));
     } else {
-      plan->warnings.push_back(identity_of(object.saved) +
-                                   " had an address, and has none yet");
+      plan->warnings.push_back(identity_of(object.saved) + " had an address, and has none yet");
     }
   }
   if (ingresses.empty()) co_return Result<>{};
@@ -141,13 +138,15 @@ Task<Result<>> check_addresses(kube::Client client, ObjectPlan* plan) {
 /// Empty if they are in several.
 std::string common_namespace(const WorkloadStates& workloads) {
   std::set<std::string> names;
-  for (const WorkloadState& state : workloads) names.emplace(kube::namespace_of(state.object->saved));
+  for (const WorkloadState& state : workloads)
+    names.emplace(kube::namespace_of(state.object->saved));
   return names.size() == 1 ? *names.begin() : "";
 }
 
 }  // namespace
 
-Task<Result<>> await_workloads(Context* context, kube::Client client, ObjectPlan* plan, WorkloadStates* workloads) {
+Task<Result<>> await_workloads(Context* context, kube::Client client, ObjectPlan* plan,
+                               WorkloadStates* workloads) {
   os::Clock& clock = context->world.clock;
   MonotonicTime next_report = clock.now();
   MonotonicTime last_unready = clock.now();
@@ -159,8 +158,8 @@ Task<Result<>> await_workloads(Context* context, kube::Client client, ObjectPlan
     std::vector<json::Value> events;
     if (is_last) events = CO_TRY(co_await list_all(client, resources::events, name_space));
     for (WorkloadState& state : *workloads) {
-      const json::Value workload = CO_TRY(
-          co_await find_stored(client, state.object->kind, &state.object->saved));
+      const json::Value workload =
+          CO_TRY(co_await find_stored(client, state.object->kind, &state.object->saved));
       state.is_ready = has_enough_pods(state, workload, pods);
       state.reason = state.is_ready ? "" : reason_of(workload, pods, events);
     }
@@ -171,10 +170,9 @@ Task<Result<>> await_workloads(Context* context, kube::Client client, ObjectPlan
       co_return co_await check_addresses(client, plan);
     if (is_waiting && clock.now() >= next_report) {
       next_report = clock.now() + readiness_report_interval;
-      context->progress(
-          std::format("waiting for {} of {} workloads, such as {}",
-                      std::ranges::count(*workloads, false, &WorkloadState::is_ready),
-                      workloads->size(), identity_of(first->object->saved)));
+      context->progress(std::format("waiting for {} of {} workloads, such as {}",
+                                    std::ranges::count(*workloads, false, &WorkloadState::is_ready),
+                                    workloads->size(), identity_of(first->object->saved)));
     }
     CO_TRY(co_await wait.next());
   }

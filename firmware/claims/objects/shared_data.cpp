@@ -20,6 +20,14 @@ namespace {
 constexpr std::string_view stopped_selector = "tripod.dev/stopped-copy";
 constexpr int controller_depth_max = 16;  // owner references may form a cycle
 
+constexpr std::string_view disk_paths[] = {"/dev/disk/", "/dev/mapper/", "/dev/mmcblk", "/dev/nvme",
+                                           "/dev/sd",    "/dev/vd",      "/run/media/"};
+
+bool may_hold_data(std::string_view host_path) {
+  return !controllers::is_system_path(host_path) ||
+         std::ranges::any_of(disk_paths, [&](auto each) { return host_path.starts_with(each); });
+}
+
 /// A phrase for the first volume outside the pod to which it writes. Empty if there is none.
 std::string shared_volume_of(const json::Value& pod) {
   for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
@@ -33,7 +41,7 @@ std::string shared_volume_of(const json::Value& pod) {
       if (kind != "hostPath")
         return std::format("it would write to the original's volume {} of the type {}", name,
                            std::string_view(kind));
-      if (!controllers::is_system_path(path))
+      if (may_hold_data(path))
         return std::format("it would write to the original's host path {}", path);
     }
   }
@@ -64,11 +72,16 @@ void append_strings(std::string& text, const json::Value& value, bool is_encoded
   for (const auto& member : value.get_object()) append_strings(text, member.value(), is_encoded);
 }
 
+std::string strings_in_spec(const json::Value& object) {
+  std::string text;
+  if (const json::Value* spec = json::find(object, "spec")) append_strings(text, *spec, false);
+  return text;
+}
+
 /// The strings in the pod's spec, and in the ConfigMaps and Secrets that it names.
 std::string configuration_of(ObjectPlan& plan, const PlannedObject& workload) {
   const json::Value& pod = *pod_of(workload.saved);
-  std::string text;
-  if (const json::Value* spec = json::find(pod, "spec")) append_strings(text, *spec, false);
+  std::string text = strings_in_spec(pod);
   for (const kube::PodReference& reference : kube::references_of(pod)) {
     const bool is_secret = reference.resource == "secrets";
     if (!is_secret && reference.resource != "configmaps") continue;
@@ -81,9 +94,8 @@ std::string configuration_of(ObjectPlan& plan, const PlannedObject& workload) {
   return text;
 }
 
-std::string shared_service_of(ObjectPlan& plan, const PlannedObject& workload,
+std::string shared_service_in(const ObjectPlan& plan, std::string_view text,
                               std::string_view from) {
-  const std::string text = configuration_of(plan, workload);
   for (const PlannedObject& service : plan.objects) {
     const std::string host = std::format("{}.{}", kube::name_of(service.saved), from);
     if (kind_name(service.saved) == "Service" && names_host(text, host))
@@ -132,6 +144,9 @@ void stop_workload(PlannedObject& workload, const std::string& reason) {
 
 void stop_writers_of_shared_data(ObjectPlan& plan, std::string_view from) {
   for (PlannedObject& object : plan.objects) {
+    const std::string alias = text_at(object.saved, "spec", "externalName");
+    if (object.is_wanted() && !alias.empty() && !shared_service_in(plan, alias, from).empty())
+      object.decide(Action::omit, "it leads to the original's Service " + alias);
     const json::Value* pod = pod_of(object.saved);
     if (pod == nullptr || is_finished_job(object.saved)) continue;
     std::string reason = shared_volume_of(*pod);
@@ -139,7 +154,9 @@ void stop_writers_of_shared_data(ObjectPlan& plan, std::string_view from) {
     const bool is_controlled = controller != nullptr && controller->is_wanted();
     // An operator writes the names of its own Services anew.
     if (reason.empty() && object.is_wanted() && kube::owners_of(object.saved).empty())
-      reason = shared_service_of(plan, object, from);
+      reason = shared_service_in(plan, configuration_of(plan, object), from);
+    if (reason.empty() && is_controlled)
+      reason = shared_service_in(plan, strings_in_spec(controller->saved), from);
     if (reason.empty()) continue;
     if (is_controlled) {
       controller->decide(Action::refuse, std::format("its copy would run {}, and {}",

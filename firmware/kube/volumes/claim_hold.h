@@ -20,8 +20,11 @@ inline constexpr std::chrono::minutes claim_hold_duration{2};
 /// that brings them, which has this key as a label.
 inline constexpr std::string_view import_hold_key = "tripod.dev/importing";
 
-/// Another hold without an end. The value is the time of the backup whose data the claim is to get.
-inline constexpr std::string_view restore_hold_key = "tripod.dev/restoring-from";
+/// Of a claim that is to get the data of the backup with this time, and of its namespace.
+inline constexpr std::string_view restoring_annotation = "tripod.dev/restoring-from";
+/// Together with that, another hold without an end. Releases up to 0.4.0 may have left that one
+/// alone on a claim that is in use.
+inline constexpr std::string_view restore_hold_key = "tripod.dev/awaits-data";
 /// With "true", no fsGroup changes the owners and modes of the claim's files.
 inline constexpr std::string_view keep_modes_annotation = "tripod.dev/keep-modes";
 

@@ -35,7 +35,7 @@ Task<std::vector<FilesFolder>> image_volumes_of(Commons* commons, kube::ObjectPt
         Starter::root_folder(*commons, kube::uid_of(*pod), container.latest->id);
     for (const std::string& path : image->config.volumes) {
       if (!kube::is_scratch_path(path))
-        folders.push_back({root + "/written", {.path = path, .is_image_volume = true}});
+        folders.push_back({root + "/written/upper", {.path = path, .is_image_volume = true}});
     }
   }
   co_return folders;

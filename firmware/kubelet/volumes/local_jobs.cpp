@@ -36,8 +36,10 @@ Task<Result<>> make_room_for_clone(Commons* commons, std::string source, std::st
     room = co_await commons->on_lane(measure);
   }
   if (bytes <= room.spare_bytes()) co_return Result<>();
-  if (co_await free_replaced_data(commons, room.total_bytes, bytes - room.spare_bytes()))
-    co_return Result<>();
+  if (co_await free_replaced_data(commons, room.total_bytes, bytes - room.spare_bytes())) {
+    room = co_await commons->on_lane(measure);
+    if (bytes <= room.spare_bytes()) co_return Result<>();
+  }
   co_return fail(ErrorCode::no_space,
                  std::format("a copy of {} MiB would leave less than the {} MiB that the disk must "
                              "keep free",

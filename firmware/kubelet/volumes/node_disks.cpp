@@ -31,10 +31,11 @@ std::vector<protocol::ReplacedData> NodeDisks::replaced_data() const {
                                          protocol::replaced_record_bytes_max);
     protocol::ReplacedData data;
     if (text) json::read_fields(json::parse(text->bytes).value_or(json::Value()), data);
+    if (ground_.kind_of(data.path).empty()) data.bytes = 0;
     // Whatever a damaged record says, it never names a volume that is in use.
     const std::string_view own = std::string_view(data.path).substr(data.path.rfind('/') + 1);
     if (name == data.id + ".json" && data.path.starts_with('/') &&
-        (own.starts_with("aside-") || own.ends_with(".restoring") ||
+        (own.starts_with("aside-") || own.ends_with(protocol::download_suffix) ||
          own.ends_with(".replaced.img")))
       all.push_back(std::move(data));
   }

@@ -31,8 +31,9 @@ Task<bool> free_replaced_data(Commons* commons, std::uint64_t disk_bytes,
   co_return !chosen.empty();
 }
 
-Task<bool> make_room_for_copy(Commons* commons, std::uint64_t bytes) {
+Task<bool> make_room_for_copy(Commons* commons, std::uint64_t bytes, bool is_needed) {
   if (co_await commons->images.make_room({.bytes = bytes})) co_return true;
+  if (!is_needed) co_return false;
   const kube::DiskRoom room =
       co_await commons->on_lane([&] { return disks_of(*commons).own_room(); });
   const std::uint64_t kept_bytes = room.total_bytes / 100 * (100 - RoomRequest{}.used_percent_max);

@@ -14,6 +14,6 @@ Task<Result<>> release_replaced_data(Commons* commons, protocol::ReplacedData da
 Task<bool> free_replaced_data(Commons* commons, std::uint64_t disk_bytes,
                               std::int64_t lacking_bytes);
 /// For `bytes` more of a replicated volume. Unused images go first.
-Task<bool> make_room_for_copy(Commons* commons, std::uint64_t bytes);
+Task<bool> make_room_for_copy(Commons* commons, std::uint64_t bytes, bool is_needed);
 
 }  // namespace tripod::kubelet

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "firmware/protocol/replaced_data.h"
 #include "platform/base/text.h"
 #include "platform/boards/backup/folder_records.h"
 #include "platform/boards/backup/local_folder.h"
@@ -68,7 +69,9 @@ Result<protocol::FolderReport> list_claim_folders(const Layout& layout,
 }
 
 Result<json::Value> measure_claim_folder(const Layout& layout, const std::string& path) {
-  if (protocol::directory_of_folder(path).empty() || path.contains('\0'))
+  std::string_view own = path;
+  if (own.ends_with(protocol::download_suffix)) own.remove_suffix(protocol::download_suffix.size());
+  if (protocol::directory_of_folder(own).empty() || path.contains('\0'))
     return fail(ErrorCode::invalid, path + " is not the folder of a local volume");
   boards::PodGround ground;
   if (boards::is_root_in_memory())

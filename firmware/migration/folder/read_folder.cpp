@@ -141,9 +141,12 @@ Result<> ExportFolder::verify_index() const {
   }
   const std::string index = path_of(export_index_file);
   const std::string& digest = checksums[std::string(export_index_file)];
-  // An editor may also have indented it.
-  if ((!has_checksum(TRY(read_required_file(*storage_, index)), digest) &&
-       !has_checksum(serialize_export_index(index_), digest)) ||
+  // An editor may also have indented it, or sorted its keys.
+  const Bytes saved = TRY(read_required_file(*storage_, index));
+  const json::Value parsed = json::parse(as_written(saved)).value_or(json::Value());
+  const json::Value ordered = json::write_fields(index_);
+  const Bytes compact = json::serialize(json::equal(parsed, ordered) ? ordered : parsed);
+  if ((!has_checksum(saved, digest) && !has_checksum(compact, digest)) ||
       !checksums.contains(export_source_file))
     return damaged_export(std::format("{} does not match {}", index, export_checksums_file));
   return {};

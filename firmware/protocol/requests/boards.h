@@ -24,7 +24,7 @@ struct Reboot {
     visit.flag("no-drain", &self.drain, help::no_drain, trait::console);
     visit.flag("force", &self.overrides.force, help::force_stop, trait::console);
     visit.flag("dry-run", &self.dry_run, help::dry_run);
-    CommonOptions::fields(self.common, visit, with::management | with::timeout);
+    CommonOptions::fields(self.common, visit, with::management | with::yes | with::timeout);
   }
 };
 

@@ -31,7 +31,8 @@ struct Update {
                trait::console);
     visit.flag("dry-run", &self.dry_run,
                "Only check the upgrade notes, and say which applications would pause.");
-    CommonOptions::fields(self.common, visit, with::kubeconfig | with::dir | with::timeout);
+    CommonOptions::fields(self.common, visit,
+                          with::kubeconfig | with::dir | with::yes | with::timeout);
   }
 };
 

@@ -280,7 +280,8 @@ std::string missing_claims(const Volumes& stores, const PodInfo& pod) {
           "persistentvolumeclaim \"{}\" does not have its files yet; if `tripod import` was "
           "interrupted, run it again",
           name);
-    if (!kube::annotation(*claim, kube::restore_hold_key).empty())
+    if (!kube::annotation(*claim, kube::restore_hold_key).empty() &&
+        !kube::annotation(*claim, kube::restoring_annotation).empty())
       return std::format(
           "persistentvolumeclaim \"{}\" does not have its data yet; if the restore of its "
           "namespace was interrupted, run it again",

@@ -89,7 +89,7 @@ Task<Result<Routes::Reply>> Routes::begin(std::string name, Transfer transfer, V
   // If this is cancelled, so is the job.
   while (volume->cleans_up() && co_await async::sleep_for(context_.world.clock, Milliseconds(100)))
     continue;
-  if (verb == Verb::create_zeroed) co_await make_room(&context_, transfer.size_bytes);
+  if (verb == Verb::create_zeroed) co_await make_room(&context_, transfer.size_bytes, true);
   const auto begun =
       co_await run_job(&context_, {.verb = verb,
                                    .volume = name,

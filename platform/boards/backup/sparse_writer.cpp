@@ -13,7 +13,7 @@ namespace tripod::boards {
 namespace {
 
 constexpr off_t dug_file_bytes_min = 64 << 10;
-constexpr std::size_t dug_piece_bytes = 1 << 20;
+constexpr off_t dug_piece_bytes = 1 << 20;
 
 Result<std::multimap<blkcnt_t, std::string, std::greater<>>> large_files_below(std::string folder) {
   char* const roots[] = {folder.data(), nullptr};
@@ -39,8 +39,8 @@ Result<std::int64_t> dig_file(const std::string& path, const std::function<void(
       ::fgetxattr(file->get(), "security.capability", nullptr, 0) >= 0)
     return 0;
   for (off_t at = 0; (at = ::lseek(file->get(), at, SEEK_DATA)) >= 0; on_progress()) {
-    const Bytes piece = TRY(read_at(file->get(), static_cast<std::uint64_t>(at), dug_piece_bytes));
-    if (piece.empty()) break;
+    const auto size = static_cast<std::size_t>(std::min(dug_piece_bytes, before.st_size - at));
+    const Bytes piece = TRY(read_at(file->get(), static_cast<std::uint64_t>(at), size));
     for (std::size_t start = 0; start + block <= piece.size();) {
       const std::size_t end =
           std::min(piece.find_first_not_of('\0', start), piece.size()) / block * block;

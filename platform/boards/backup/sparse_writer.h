@@ -24,8 +24,8 @@ class SparseWriter {
   Result<> written_;
 };
 
-/// Makes a hole of each block of zeros in the largest files below `folder`, until `bytes` are freed.
-/// Nothing else may use the folder. The files keep their content, times and attributes.
+/// Makes a hole of each block of zeros in the largest files below `folder`, until `bytes` are
+/// freed. Nothing else may use the folder. The files keep their content, times and attributes.
 Result<> dig_holes(const std::string& folder, std::int64_t bytes,
                    const std::function<void()>& on_progress);
 

@@ -16,13 +16,13 @@ namespace {
 
 constexpr std::size_t record_slot_bytes = 4096;
 
-/// Their names are VOLUME.COPY.REASON.img.
+/// Their names are VOLUME.COPY.REASON.img. One that a restore has replaced expires, and is left out.
 Result<std::map<std::int64_t, std::string>> kept_names(const Layout& layout) {
   std::map<std::int64_t, std::string> names;
   const std::vector<std::string> orphans = TRY(os::empty_if_missing(names_in(layout.orphans())));
   for (const std::string& name : orphans) {
     const std::vector<std::string_view> parts = split(name, '.');
-    if (parts.size() != 4 || parts[0] != layout.volume) continue;
+    if (parts.size() != 4 || parts[0] != layout.volume || parts[2] == "replaced") continue;
     if (const auto copy = to_number<std::int64_t>(parts[1])) names[*copy] = name;
   }
   return names;

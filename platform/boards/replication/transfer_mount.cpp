@@ -129,11 +129,14 @@ Result<> fill_staged_copy(const Layout& layout, const std::string& kept,
     return fail(ErrorCode::conflict, "those data are still the volume's own");
   const Descriptor source = TRY(open_file(kept, O_RDONLY));
   const Descriptor target = TRY(open_file(layout.file(os::staged_copy), O_WRONLY));
-  if (::lseek(source.get(), 0, SEEK_END) > ::lseek(target.get(), 0, SEEK_END))
+  const off_t end = ::lseek(source.get(), 0, SEEK_END);
+  if (end < 0) return os_failure("reading " + kept);
+  if (end > ::lseek(target.get(), 0, SEEK_END))
     return fail(ErrorCode::invalid, "those data are larger than the volume");
-  for (std::uint64_t offset = metadata_bytes;;) {
-    const Bytes data = TRY(read_at(source.get(), offset, 1 << 20));
-    if (data.empty()) break;
+  for (std::uint64_t offset = metadata_bytes; std::cmp_less(offset, end);) {
+    const std::uint64_t size =
+        std::min<std::uint64_t>(1 << 20, static_cast<std::uint64_t>(end) - offset);
+    const Bytes data = TRY(read_at(source.get(), offset, size));
     if (data.find_first_not_of('\0') != Bytes::npos) TRY(write_at(target.get(), offset, data));
     // Waits for the piece before this one: etcd's syncs must not queue behind many.
     if (::sync_file_range(target.get(), 0, 0,

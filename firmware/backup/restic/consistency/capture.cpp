@@ -92,10 +92,14 @@ Result<bool> ClaimCapture::run_rounds(int rounds, const boards::KeepGoing& keep_
   return false;
 }
 
+Result<std::vector<boards::FreezableContainer>> ClaimCapture::all_writers() const {
+  return boards::containers_writing_to(run_folder_, paths_, boards::Stopping::included);
+}
+
 /// No scan sees a write between two snapshots, so those need a time without writers.
 Result<bool> ClaimCapture::run_live(int rounds) {
   const auto may_differ = [&]() -> Result<bool> {
-    return volumes_.size() > 1 && !TRY(boards::containers_writing_to(run_folder_, paths_)).empty();
+    return volumes_.size() > 1 && !TRY(all_writers()).empty();
   };
   if (TRY(may_differ())) return false;
   const bool is_taken = TRY(run_rounds(rounds, [&] { return show_progress(); }));
@@ -115,12 +119,12 @@ Result<bool> ClaimCapture::run_paused(Duration& budget) {
     return fail(ErrorCode::timeout, std::format("a pause of {} s was too short to copy its changes",
                                                 static_cast<double>(pause_ms_max_) / 1000));
   };
+  const bool were_all_frozen = volumes_.size() > 1 && all_writers() == containers;
   for (CapturedFolder& each : folders_) each.pass.waits_for_disk = false;
   Result<bool> is_taken = run_rounds(paused_rounds_max, check_time);
   for (CapturedFolder& each : folders_) each.pass.waits_for_disk = true;
   if (is_taken.value_or(false) && volumes_.size() > 1) {
-    const bool is_intact =
-        pause->is_intact() && boards::containers_writing_to(run_folder_, paths_) == containers;
+    const bool is_intact = were_all_frozen && pause->is_intact() && all_writers() == containers;
     if (!is_intact) is_taken = check_time().transform([] { return false; });
   }
   const Duration length = pause->end();

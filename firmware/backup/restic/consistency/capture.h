@@ -5,6 +5,7 @@
 #include <list>
 
 #include "firmware/backup/restic/claim_job.h"
+#include "platform/boards/backup/snapshot/freezer.h"
 #include "platform/boards/backup/snapshot/staged_files.h"
 
 namespace tripod::operations {
@@ -39,6 +40,7 @@ class ClaimCapture {
  private:
   // These return whether they have observed a moment.
   Result<bool> run_rounds(int rounds, const boards::KeepGoing& keep_going);
+  Result<std::vector<boards::FreezableContainer>> all_writers() const;
   Result<bool> run_live(int rounds);
   Result<bool> run_paused(Duration& budget);
 

@@ -117,13 +117,15 @@ bool mounts_for_writing(std::string_view mountinfo, std::string_view folder_name
   });
 }
 
-Result<std::vector<FreezableContainer>> containers_writing_to(
-    const std::string& run_folder, const std::vector<std::string>& paths) {
+Result<std::vector<FreezableContainer>> containers_writing_to(const std::string& run_folder,
+                                                              const std::vector<std::string>& paths,
+                                                              Stopping stopping) {
   std::vector<FreezableContainer> found;
   for (const std::string& id : TRY(os::empty_if_missing(names_in(run_folder + "/containers")))) {
     const std::string folder = std::format("{}/containers/{}", run_folder, id);
     const Bytes pid = read_text(folder + "/pid", 32).value_or("");
-    if (pid.empty() || ::access((folder + std::string(stopping_marker)).c_str(), F_OK) == 0)
+    if (pid.empty() || (stopping == Stopping::omitted &&
+                        ::access((folder + std::string(stopping_marker)).c_str(), F_OK) == 0))
       continue;
     const auto of_process = [&](std::string_view name) {
       return read_text(std::format("/proc/{}/{}", trim(pid), name), 16 << 20).value_or("");

@@ -29,9 +29,12 @@ struct FreezableContainer {
 /// Whether a container with this /proc/PID/mountinfo can write to the volume whose folder has that
 /// name, or to a part of it, or to the file system on the device of that name in /dev. Pure.
 bool mounts_for_writing(std::string_view mountinfo, std::string_view folder_name);
+/// Containers that are being stopped may still write, but must not be frozen.
+enum class Stopping : std::uint8_t { omitted, included };
 /// The running containers that mount one of those local volumes or devices for writing.
 Result<std::vector<FreezableContainer>> containers_writing_to(
-    const std::string& run_folder, const std::vector<std::string>& paths);
+    const std::string& run_folder, const std::vector<std::string>& paths,
+    Stopping stopping = Stopping::omitted);
 /// Ends a pause whose processes were killed.
 void thaw_abandoned(const std::string& run_folder);
 

@@ -94,6 +94,8 @@ class CopyOfNamespace : public testing::Test {
 TEST_F(CopyOfNamespace, stops_what_writes_to_a_host_path_or_a_share) {
   EXPECT_THAT(notes_on(pod_spec_with("hostPath: {path: /srv/db}")),
               ElementsAre(HasSubstr("/srv/db")));
+  EXPECT_THAT(notes_on(pod_spec_with("hostPath: {path: /dev/sdb1}")), SizeIs(1));
+  EXPECT_THAT(notes_on(pod_spec_with("hostPath: {path: /etc/localtime}")), IsEmpty());
   EXPECT_THAT(notes_on(pod_spec_with("nfs: {server: nas, path: /}")), SizeIs(1));
   EXPECT_THAT(notes_on(pod_spec_with("emptyDir: {}", "hostPath: {path: /srv}", "readOnly: true")),
               IsEmpty());
@@ -120,6 +122,15 @@ TEST_F(CopyOfNamespace, refuses_an_operators_object_that_would_start_a_writer) {
           pod_spec_with("hostPath: {path: /srv/db}") + "}");
   objects::stop_writers_of_shared_data(plan, "shop");
   EXPECT_EQ(plan.objects.front().action, Action::refuse);
+}
+
+TEST_F(CopyOfNamespace, no_operator_and_no_alias_leads_to_a_service_of_the_original) {
+  add("lab.test/v1", "Login", "spec: {database: {host: db.shop.svc}}");
+  add("v1", "Service", "spec: {externalName: db.shop.svc.cluster.local}");
+  add("v1", "Pod", "{metadata: {ownerReferences: [{uid: Login, controller: true}]}, spec: {}}");
+  objects::stop_writers_of_shared_data(plan, "shop");
+  EXPECT_EQ(plan.objects[0].action, Action::refuse);
+  EXPECT_EQ(plan.objects[1].action, Action::omit);
 }
 
 TEST(Room, stays_a_margin_above_the_threshold_of_eviction) {
