@@ -94,9 +94,9 @@ def test_files_outside_claims_are_named_before_they_are_erased(t):
     assert files() == {} and plan() == ([], False)
     lab.shell("deploy/hub", "head -c 3000 /dev/zero >/config/automations; head -c 500 /dev/zero >/library/book", "home")
     assert files() == {"/config": 3000, "/library": 500}
-    assert plan() == ([3000, 500], True)
+    assert plan() == ([500], True), "the only board is not drained, so the pod keeps its emptyDir"
     lab.tripod("apps", "accept", "home/hub", "loses-data")
-    assert plan() == ([3000, 500], False)
+    assert plan() == ([500], False)
 
 
 def test_sparse_files_stay_sparse(t):
@@ -111,3 +111,16 @@ def test_sparse_files_stay_sparse(t):
     lab.tripod("volume", "restore", "shop/second", "--yes")
     assert {path.name: path.read_bytes() for path in folder.glob("disk-*")} == before
     assert max(path.stat().st_blocks for path in folder.glob("disk-*")) * 512 < 1 << 20
+
+
+def test_replaced_data_outlive_their_claim(t):
+    lab = new_namespace(t, "notes")
+    lab.start_application("editor", ["pages"], namespace="notes")
+    lab.back_up()
+    lab.shell("deploy/editor", "echo thesis >/pages/newer", "notes")
+    assert lab.tripod("volume", "restore", "notes/pages", "--stop-pods", "--yes", "-o=json").json()["podsReady"]
+    lab.kubectl("delete", "namespace/notes")
+    lab.refused("Make that claim again", "volume", "undo", "notes/pages", "--yes")
+    restore(lab, "--namespace=notes")
+    lab.tripod("volume", "undo", "notes/pages", "--stop-pods", "--yes")
+    assert lab.shell("deploy/editor", "cat /pages/newer", "notes") == "thesis"

@@ -151,14 +151,15 @@ def compare_sparse_restores(folder: Path, empty_repository: Path, options: argpa
         passphrase.write_text(PASSPHRASE)
         shutil.copytree(empty_repository, folder / "served/sparse")
         repository = f"rest:http://{lab.subnet}.1:{PORT}/sparse"
-        lab.tripod("config", "set", f"backup.target=restic:{repository}", f"backup.passphrase-file=@{passphrase}")
+        lab.tripod("config", "set", f"backup.target=restic:{repository}", f"backup.passphrase-file=@{passphrase}",
+                   "backup.restic-disk-mib-per-second=0")  # as by hand
         restic = [peer("restic"), "-r", repository, "-p", passphrase, "--no-cache"]
 
         def by_hand() -> None:
             target = tempfile.mkdtemp(dir=folder)
             run([*restic, "restore", "--sparse", "--target", target, "--path=/run/tripod-claims/default/data", "latest"], timeout=3000)
             run(["sync", "--file-system", target])
-        for count in (100, 10_000):
+        for count in (100, 1000):
             for number in range(count):
                 (data / str(number)).write_bytes(os.urandom(8192))
                 os.truncate(data / str(number), 1 << 20)

@@ -19,8 +19,11 @@ constexpr std::uint64_t copy_back_progress_bytes = 256 << 20;
 Result<protocol::ReplacedData> find_replaced_data(const ClaimJob& job) {
   boards::PodGround ground;
   for (protocol::ReplacedData& data : job.disks(ground).replaced_data()) {
-    if (data.id == job.request.replaced && data.volume == job.request.claim.volume &&
-        !ground.kind_of(data.path).empty())
+    const Claim& claim = job.request.claim;
+    const bool is_its_own =
+        job.is_local() ? management::folder_of(data.path) == management::folder_of(claim.path)
+                       : data.volume == claim.volume;
+    if (data.id == job.request.replaced && is_its_own && !ground.kind_of(data.path).empty())
       return std::move(data);
   }
   return refuse("the replaced data of {} are gone", job.request.claim.claim);

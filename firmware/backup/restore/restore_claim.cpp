@@ -27,11 +27,14 @@ Result<InventoryEntry> find_restorable_claim(const Inventory& inventory, std::st
     if (entry.claim.kind != Claim::Kind::other) return entry;
     return refuse("{} is neither of the class local-path nor replicated", entry.claim.claim);
   }
+  if (!wanted.contains('/'))
+    return refuse({.field = "NAMESPACE/CLAIM"},
+                  "there is no bound claim {}; expected NAMESPACE/CLAIM", wanted);
   const protocol::Restore whole{.name_space = std::string(wanted.substr(0, wanted.find('/')))};
   return refuse({.field = "NAMESPACE/CLAIM",
                  .remedies = {remedy::ready_to_run(whole, "restore its namespace")
-                                  .after("if it was deleted")}},
-                "there is no bound claim {}; expected NAMESPACE/CLAIM", wanted);
+                                  .after("if it was deleted, choose a backup from before that")}},
+                "there is no bound claim {}", wanted);
 }
 
 /// Only the inventory knows a last good backup from before the cluster's own restore.

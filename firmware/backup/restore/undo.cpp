@@ -9,6 +9,7 @@
 #include "firmware/backup/restore/restore_files.h"
 #include "firmware/claims/volumes/inventory.h"
 #include "firmware/claims/volumes/room.h"
+#include "firmware/management/profile.h"
 #include "platform/base/human_size.h"
 #include "platform/base/text.h"
 
@@ -124,11 +125,18 @@ Command undo_one_claim(Context* context, Cluster cluster, const protocol::UndoVo
   const auto [board, data] = CO_TRY(choose_replaced_data(cluster, *request));
   const Inventory inventory = CO_TRY(co_await take_inventory(context, &cluster));
   const auto entry = std::ranges::find_if(inventory.entries, [&](const InventoryEntry& each) {
-    return each.claim.volume == data.volume && each.claim.claim == data.claim;
+    // A claim that was deleted and made again has its folder beside the old files.
+    const bool is_beside =
+        each.claim.kind == Claim::Kind::local &&
+        management::folder_of(each.claim.path) == management::folder_of(data.path);
+    return each.claim.claim == data.claim && (each.claim.volume == data.volume || is_beside);
   });
   if (entry == inventory.entries.end())
-    co_return refuse("{} no longer has the volume of those data; they are in {} on {}", data.claim,
-                     data.path, board);
+    co_return refuse("{} no longer has the volume of those data; until {} they are in {} on {}{}",
+                     data.claim, data.expires, data.path, board,
+                     data.path.ends_with(".img")
+                         ? ""
+                         : ". Make that claim again on that board, and repeat this");
   Undo undo{context,
             &cluster,
             request,

@@ -106,10 +106,11 @@ Task<PauseNotice> foresee_pauses(Context* context, const Cluster* cluster,
                                          printable(snapshot.error().message));
     co_return PauseNotice{{.notes = {note}}, nullptr};
   }
-  // drain() leaves out a board that is not ready.
+  // drain() leaves out a board that is not ready, and one without which there is no API.
   const bool drains =
       mode == Drain::evict && std::ranges::all_of(boards, [&](const std::string& name) {
-        return cluster->find(name).value_or(Board()).is_ready();
+        return cluster->find(name).value_or(Board()).is_ready() &&
+               cluster->ready_board(name) != nullptr;
       });
   co_return co_await async::run_on(context->world.storage_lane,
                                    [&] { return make_notice(*snapshot, boards, drains); });

@@ -235,14 +235,15 @@ Command board_remove(Context* context, protocol::RemoveBoard request) {
   Plan plan = CO_TRY(plan_removal(cluster, name, request.overrides));
   const Session session = CO_TRY(session_for_removal(*context, cluster, name));
   // The real run leaves this to the server, which also takes the id of a member.
-  if (request.dry_run) CO_TRY(co_await check_removable_name(&cluster, session, name));
+  const Result<> is_known = co_await check_removable_name(&cluster, session, name);
+  if (request.dry_run) CO_TRY(is_known);
   if (!request.overrides.may_stop_sole_copy()) CO_TRY(co_await check_spare_copies(session, name));
   plan.add(co_await losses_on_board(context, cluster, name));
   if (request.dry_run) co_return dry_run_output(plan);
   // Scripts that were written for released versions call it without --yes.
   if (running.is_ready() && context->console.is_interactive()) {
     CO_TRY(co_await context->confirm(plan));
-  } else {
+  } else if (is_known || details_of(is_known.error()).field.empty()) {
     context->announce(plan);
   }
   context->begin_step("Removing " + name);

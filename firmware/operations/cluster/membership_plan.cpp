@@ -274,7 +274,7 @@ Result<Plan> plan_removal(const Cluster& cluster, const std::string& name, Overr
                   "{} runs, and would go on serving with its certificate for etcd", name);
   Plan plan{.action = std::format("This removes {} from the cluster.", name)};
   plan.losses.push_back(
-      loss_of_board(name, "the data of " + name + ", which cannot join with them"));
+      loss_of_board(name, "the data of " + name + ", because it can join again only without them"));
   if (board.answers())
     plan.pauses.push_back({PauseKind::server, name, true, "the server of " + name});
   if (!cluster.check_member_remains(name, {}))

@@ -33,6 +33,10 @@ Command volume_list(Context* context, protocol::ListVolumes) {
   if (const Result<> added = co_await add_class_changes(context, &cluster, &output); !added)
     context->warn("the old data of claims cannot be listed: " + added.error().message);
   add_replaced_data(cluster, output);
+  for (const Board& board : cluster.boards) {
+    if (!board.answers())
+      context->warn(board.label() + " does not answer, so its replaced data are not listed");
+  }
   co_return output;
 }
 

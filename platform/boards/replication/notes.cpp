@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t record_slot_bytes = 4096;
 
-/// Their names are VOLUME.COPY.REASON.img. One that a restore has replaced expires, and is left out.
+/// Their names are VOLUME.COPY.REASON.img. Those that restores have replaced are left out.
 Result<std::map<std::int64_t, std::string>> kept_names(const Layout& layout) {
   std::map<std::int64_t, std::string> names;
   const std::vector<std::string> orphans = TRY(os::empty_if_missing(names_in(layout.orphans())));
