@@ -62,6 +62,7 @@ def test_the_management_state_opens_and_its_open_change_is_rolled_back(t):
         with contextlib.closing(Api(context, lab.address(1), 6445)) as api:
             status = lab.until("the board answers", lambda: api.must("GET", "/v1/status"))
             last_backup = {"claims": json.loads((board.data / "board/last-backup.json").read_text()).get("claims", [])} | expected["lastBackup"]
+            last_backup["claims"] = [{"apart": False} | each for each in last_backup["claims"]]
             assert (status["name"], status["claimed"], status["lastBackup"]) == ("board-1", True, last_backup), status
             assert status["lastChange"]["id"] == journal["id"] and "rolled back" in status["lastChange"]["failure"], status
             assert base64.b64decode(api.must("GET", "/v1/profile")["settings"]).decode() == expected["settings"]

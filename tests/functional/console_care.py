@@ -126,13 +126,18 @@ def test_a_deleted_namespace_is_restored(t):
     assert in_notes(lab, "cat /data/list") == "milk\n"
 
 
-def test_a_claim_is_restored(t):
+def test_a_claim_is_restored_and_that_is_undone(t):
     lab, owner = t.cluster, t.cluster.owner
     in_notes(lab, "echo nothing > /data/list")
     owner.press("Backups", "Restore", "Restore notes/data…", "Restore it")
     owner.agree()
     owner.finish()
     assert in_notes(lab, "cat /data/list") == "milk\n"
+    owner.press("Backups", "Undo the restore…")
+    owner.agree()
+    owner.finish()
+    assert in_notes(lab, "cat /data/list") == "nothing\n"
+    in_notes(lab, "echo milk > /data/list")
 
 
 def test_a_board_is_uncordoned_and_tested(t):

@@ -166,7 +166,7 @@ def compare_sparse_restores(folder: Path, empty_repository: Path, options: argpa
             lab.tripod("backup", "--now")
             sides = (by_hand, lambda: lab.tripod("volume", "restore", "default/data", "--yes"))
             rounds = [[measure(folder / "served", work).seconds for work in sides] for _ in range(options.rounds)]
-            plain, own = map(statistics.median, zip(*rounds))
+            plain, own = (statistics.median(each[side] for each in rounds) for side in (0, 1))
             yield f"| {count:,} | {plain:.1f} s | {own:.1f} s | {own / plain:.2f} |"
 
 

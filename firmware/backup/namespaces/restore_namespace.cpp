@@ -64,6 +64,7 @@ class BackupObjects final : public objects::ObjectSource {
   std::unexpected<Error> explain_refusals(
       const std::vector<const PlannedObject*>& refused) const override {
     std::vector<std::string> names;
+    names.reserve(refused.size());
     for (const PlannedObject* object : refused) names.push_back(objects::label_of(object->saved));
     return refuse({.field = "skip"}, "the cluster refuses {}", join(names, ", "));
   }

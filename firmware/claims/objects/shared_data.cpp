@@ -53,7 +53,8 @@ bool names_host(std::string_view text, const std::string& host) {
   const auto continues = [](char c) {
     return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '-';
   };
-  for (std::size_t at = text.find(host); at != text.npos; at = text.find(host, at + 1)) {
+  for (std::size_t at = text.find(host); at != std::string_view::npos;
+       at = text.find(host, at + 1)) {
     const std::string_view rest = text.substr(at + host.size());
     if ((at == 0 || !continues(text[at - 1])) &&
         (rest.empty() || rest.starts_with(".svc") || (!continues(rest[0]) && rest[0] != '.')))
@@ -144,7 +145,7 @@ void stop_workload(PlannedObject& workload, const std::string& reason) {
 
 void stop_writers_of_shared_data(ObjectPlan& plan, std::string_view from) {
   for (PlannedObject& object : plan.objects) {
-    const std::string alias = text_at(object.saved, "spec", "externalName");
+    const std::string alias(json::get_string(object.saved, "spec", "externalName"));
     if (object.is_wanted() && !alias.empty() && !shared_service_in(plan, alias, from).empty())
       object.decide(Action::omit, "it leads to the original's Service " + alias);
     const json::Value* pod = pod_of(object.saved);

@@ -56,6 +56,7 @@ class FolderSource final : public objects::ObjectSource {
   std::unexpected<Error> explain_refusals(
       const std::vector<const PlannedObject*>& refused) const override {
     std::vector<std::string> names;
+    names.reserve(refused.size());
     for (const PlannedObject* object : refused)
       names.push_back(objects::identity_of(object->saved));
     return refuse("correct them in the folder and use --accept-edits, or use --skip {}",

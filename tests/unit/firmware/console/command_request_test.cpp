@@ -62,6 +62,7 @@ TEST(CommandRequest, offers_only_these_commands_and_fields) {
       "support:",
       "update: FILE|FOLDER|URL* force",
       "volume promote: NAMESPACE/CLAIM",
+      "volume undo: NAMESPACE/CLAIM id stop-pods",
       "volume remove-old: NAMESPACE/CLAIM",
       "volume replicate: NAMESPACE/CLAIM size dry-run cancel",
       "volume repair: NAMESPACE/CLAIM passphrase-file*",
