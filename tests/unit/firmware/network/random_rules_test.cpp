@@ -377,7 +377,8 @@ TEST_P(RandomRules, frontends_lead_to_their_endpoints_after_any_changes) {
       const std::vector<Endpoint> expected = first != nullptr
                                                  ? first->backends.endpoints
                                                  : std::vector<Endpoint>{{key.address, key.port}};
-      ASSERT_EQ(fate.end == sim::Fate::End::delivered, !expected.empty()) << "seed " << seed;
+      ASSERT_EQ(fate.end == sim::Fate::End::delivered, !expected.empty())
+          << "seed " << seed << ", packet " << i;
       ASSERT_TRUE(expected.empty() ||
                   std::ranges::contains(expected, Endpoint{fate.destination, fate.port}))
           << "seed " << seed;

@@ -2,10 +2,14 @@
 
 #include <fcntl.h>
 #include <linux/if_tun.h>
+#include <linux/pkt_sched.h>
+#include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <sched.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+
+#include <bit>
 
 #include "platform/base/check.h"
 #include "platform/boards/net/route/own_addresses.h"
@@ -47,6 +51,26 @@ Bytes encode(const sim::Packet& packet, std::uint16_t source_port) {
   return header + segment;
 }
 
+/// With a queue, a packet is left to whichever core is just sending one of the kernel's own.
+Result<> remove_queue(boards::RouteSocket& kernel, int link) {
+  struct Request {
+    nlmsghdr header;
+    tcmsg body;
+    rtattr kind;
+    std::array<char, 8> name;
+  };
+  const Request request{
+      .header = {.nlmsg_len = sizeof(Request),
+                 .nlmsg_type = RTM_NEWQDISC,
+                 .nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE,
+                 .nlmsg_seq = kernel.next()},
+      .body = {.tcm_ifindex = link, .tcm_parent = TC_H_ROOT},
+      .kind = {.rta_len = sizeof(rtattr) + sizeof(Request::name), .rta_type = TCA_KIND},
+      .name = {"noqueue"}};
+  const auto bytes = std::bit_cast<std::array<char, sizeof(Request)>>(request);
+  return kernel.ask(Bytes(bytes.begin(), bytes.end()), "removing the queue of tun0");
+}
+
 Result<boards::Descriptor> open_tun() {
   boards::Descriptor tun = TRY(boards::open_file("/dev/net/tun", O_RDWR | O_NONBLOCK));
   ifreq request{};
@@ -56,6 +80,7 @@ Result<boards::Descriptor> open_tun() {
   const auto kernel = TRY(boards::RouteSocket::open());
   const int link = TRY(boards::link_index("tun0"));
   TRY(kernel->set_up(link));
+  TRY(remove_queue(*kernel, link));
   for (const bool v6 : {false, true}) {
     TRY(kernel->ask(
         boards::add_route_message(kernel->next(), {.destination = {{.v6 = v6}, 0}, .link = link}),
