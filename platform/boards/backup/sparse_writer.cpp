@@ -6,6 +6,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include <array>
 #include <map>
 #include <memory>
 
@@ -29,6 +30,11 @@ Result<std::multimap<blkcnt_t, std::string, std::greater<>>> large_files_below(s
   return files;
 }
 
+bool is_zero_block(BytesView block) {
+  static constexpr std::array<char, SparseWriter::block_bytes> zeros{};
+  return block == BytesView(zeros.data(), block.size());
+}
+
 /// Returns the bytes that it has freed. A file system without holes frees none.
 Result<std::int64_t> dig_file(const std::string& path, const std::function<void()>& on_progress) {
   constexpr std::size_t block = SparseWriter::block_bytes;
@@ -38,12 +44,17 @@ Result<std::int64_t> dig_file(const std::string& path, const std::function<void(
   if (!file || ::fstat(file->get(), &before) != 0 ||
       ::fgetxattr(file->get(), "security.capability", nullptr, 0) >= 0)
     return 0;
+  // Reading ahead would fill the page cache with the zeros of the holes that are there.
+  ::posix_fadvise(file->get(), 0, 0, POSIX_FADV_RANDOM);
   for (off_t at = 0; (at = ::lseek(file->get(), at, SEEK_DATA)) >= 0; on_progress()) {
-    const auto size = static_cast<std::size_t>(std::min(dug_piece_bytes, before.st_size - at));
+    const off_t hole = ::lseek(file->get(), at, SEEK_HOLE);
+    if (hole <= at) return os_failure("looking for holes in " + path);
+    const auto size = static_cast<std::size_t>(std::min(dug_piece_bytes, hole - at));
     const Bytes piece = TRY(read_at(file->get(), static_cast<std::uint64_t>(at), size));
     for (std::size_t start = 0; start + block <= piece.size();) {
-      const std::size_t end =
-          std::min(piece.find_first_not_of('\0', start), piece.size()) / block * block;
+      std::size_t end = start;
+      while (end + block <= piece.size() && is_zero_block(BytesView(piece).substr(end, block)))
+        end += block;
       if (end > start)
         ::fallocate(file->get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                     at + static_cast<off_t>(start), static_cast<off_t>(end - start));
@@ -78,8 +89,7 @@ void SparseWriter::append(BytesView data) {
   while (written_ && !data.empty()) {
     const BytesView block =
         data.substr(0, block_bytes - static_cast<std::size_t>(size_bytes_ % block_bytes));
-    if (block.find_first_not_of('\0') != BytesView::npos)
-      written_ = write_at(file_.get(), size_bytes_, block);
+    if (!is_zero_block(block)) written_ = write_at(file_.get(), size_bytes_, block);
     size_bytes_ += block.size();
     data.remove_prefix(block.size());
   }
