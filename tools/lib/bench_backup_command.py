@@ -1,6 +1,6 @@
 """A board's backup of a local-path claim, beside restic run by hand on the same files. Both go to rclone's REST server on this machine.
 The ratios are to restic by hand with `check` and `forget --prune`. In the first rounds all backups stay, and in each later one the oldest
-expires. Then sparse files are restored. Needs root and conda-forge, and four times the size on the disk."""
+expires. With --sparse, restores of sparse files are measured instead. Needs root and conda-forge, and four times the size on the disk."""
 
 import argparse
 import concurrent.futures
@@ -177,6 +177,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3, help="for each of the two cases; in a round, 1 %% of the files get new content")
     parser.add_argument("--preset", default="release", help="the build to measure, build/PRESET/firmware/tripod")
     parser.add_argument("--against", metavar="PRESET", help="another build, which is measured first, with its own runs by hand")
+    parser.add_argument("--sparse", action="store_true", help="measure restores of sparse files instead")
     parser.add_argument("--write", action="store_true", help=bench_page.HELP)
     options = parser.parse_args()
     presets = [options.against, options.preset] if options.against else [options.preset]
@@ -187,14 +188,18 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as empty:
         # restic chooses the cost of a new key by a short measurement. So all sides get the same key.
         run([peer("restic"), "--no-cache", "-r", empty, "init"], env={"RESTIC_PASSWORD": PASSPHRASE})
-        for count, preset in itertools.product((options.files, 10 * options.files), presets):
+        if options.sparse:
+            lines = ["| files | `restic restore --sparse` and `sync` | `tripod volume restore` | ratio |", "|---|---|---|---|"]
             with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as folder:
-                lines += compare(Path(folder), Path(empty), count, preset, options)
-        lines += ["", "| sparse files of 1 MiB | `restic restore --sparse` and `sync` | `tripod volume restore` | ratio |", "|---|---|---|---|"]
-        with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as folder:
-            lines += compare_sparse_restores(Path(folder), Path(empty), options)
+                lines += compare_sparse_restores(Path(folder), Path(empty), options)
+        else:
+            for count, preset in itertools.product((options.files, 10 * options.files), presets):
+                with tempfile.TemporaryDirectory(prefix="tripod-bench-backup-") as folder:
+                    lines += compare(Path(folder), Path(empty), count, preset, options)
     print(*lines, sep="\n")
-    if options.write:
+    if options.write and options.sparse:
+        bench_page.write("backup", "\n".join(lines), f"files of 1 MiB with 8 KiB of data; medians of {options.rounds} rounds", section="sparse")
+    elif options.write:
         bench_page.write("backup", "\n".join(lines),
                          f"{options.mib:,} MiB of random data; {1 + options.rounds} backups are kept; medians of {options.rounds} rounds")
 
