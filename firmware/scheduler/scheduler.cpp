@@ -713,6 +713,7 @@ Task<void> Scheduler::Session::refuse(kube::ObjectPtr pod, std::string message,
   const json::Value* known = kube::condition(*pod, "PodScheduled");
   if (known && json::get_string(*known, "status") == "False" &&
       json::get_string(*known, "message") == message &&
+      json::get_int(*known, "observedGeneration").value_or(0) == kube::generation_of(*pod) &&
       json::get_string(*pod, "status", "nominatedNodeName") == nominated)
     co_return;
   const bool transition = !known || json::get_string(*known, "status") != "False";
@@ -720,6 +721,7 @@ Task<void> Scheduler::Session::refuse(kube::ObjectPtr pod, std::string message,
   condition["type"] = "PodScheduled";
   condition["status"] = "False";
   condition["reason"] = "Unschedulable";
+  condition["observedGeneration"] = kube::generation_of(*pod);
   condition["message"] = message;
   condition["lastProbeTime"] = nullptr;
   condition["lastTransitionTime"] =

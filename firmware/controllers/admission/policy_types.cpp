@@ -5,11 +5,13 @@
 #include <deque>
 #include <format>
 #include <map>
+#include <set>
 
 #include "firmware/kube/cel/program.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/schema/schema.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::controllers {
 namespace {
@@ -23,7 +25,12 @@ using Type = kube::structural::Type;
 constexpr kube::Resource policies{"admissionregistration.k8s.io", "v1",
                                   "validatingadmissionpolicies", "ValidatingAdmissionPolicy",
                                   false};
-constexpr std::size_t kinds_max = 10;  // of one rule
+constexpr kube::Resource custom_definitions{
+    "apiextensions.k8s.io", "v1", "customresourcedefinitions", "CustomResourceDefinition", false};
+constexpr std::size_t kinds_max = 10;        // of one rule
+constexpr std::size_t definitions_max = 10;  // of one policy; each may have a megabyte
+
+constexpr std::string_view name_characters = "abcdefghijklmnopqrstuvwxyz0123456789-.";
 
 constexpr Rules bytes_rules{.format = "byte"};
 constexpr Rules time_rules{.format = "date-time"};
@@ -52,7 +59,33 @@ class Schemas {
     return made;
   }
 
+  /// Of a custom kind. Null if that version is not served.
+  const Schema* of(const json::Value& definition, std::string_view version) {
+    for (const json::Value& each : json::items_of(definition, "spec", "versions")) {
+      const json::Value* source = json::find(each, "schema", "openAPIV3Schema");
+      if (json::get_string(each, "name") != version || !json::get_bool(each, "served") ||
+          source == nullptr)
+        continue;
+      const auto [known, is_new] = custom_.try_emplace(source);
+      if (is_new) known->second = with_metadata(trees_.emplace_back(*source).root());
+      return &known->second;
+    }
+    return nullptr;
+  }
+
  private:
+  /// A definition need not list the members that all objects have.
+  Schema with_metadata(const Schema& root) {
+    std::vector<Property> members{
+        {"apiVersion", &text},
+        {"kind", &text},
+        {"metadata", &of(schema::must_find_type("meta.k8s.io", "v1", "ObjectMeta"))}};
+    for (const Property& own : root.properties)
+      if (!std::ranges::contains(members, own.name, &Property::name)) members.push_back(own);
+    std::ranges::sort(members, {}, &Property::name);
+    return {.type = Type::object, .properties = members_.emplace_back(std::move(members))};
+  }
+
   const Schema& of(const schema::Field& field) {
     const Schema& one = of_one(field);
     if (field.is_list()) return parts_.emplace_back(Schema{.type = Type::array, .items = &one});
@@ -80,6 +113,8 @@ class Schemas {
   }
 
   std::map<const schema::Type*, Schema> known_;
+  std::map<const json::Value*, Schema> custom_;
+  std::deque<kube::structural::Tree> trees_;
   std::deque<Schema> parts_;
   std::deque<std::vector<Property>> members_;
 };
@@ -95,7 +130,7 @@ std::string plural_of(std::string_view kind) {
 }
 
 /// By group, version and name.
-using Kinds = std::map<std::array<std::string_view, 3>, const schema::Type*>;
+using Kinds = std::map<std::array<std::string_view, 3>, const Schema*>;
 
 std::vector<std::string_view> names_in(const json::Value& rule, std::string_view key) {
   std::vector<std::string_view> names;
@@ -106,48 +141,65 @@ std::vector<std::string_view> names_in(const json::Value& rule, std::string_view
   return names;
 }
 
-void add_kinds(const json::Value& rule, Kinds& kinds) {
-  const auto groups = names_in(rule, "apiGroups"), versions = names_in(rule, "apiVersions");
+bool is_built_in(std::string_view group) {
+  return std::ranges::contains(schema::all_packages(), group, &schema::Package::group);
+}
+
+/// A rule with a wildcard among its groups or versions is not checked.
+bool names_its_kinds(const json::Value& rule) {
   const auto is_open = [](std::string_view name) { return name.contains('*'); };
-  if (std::ranges::any_of(groups, is_open) || std::ranges::any_of(versions, is_open)) return;
-  const auto resources = names_in(rule, "resources");
-  Kinds named;
-  for (const schema::Package& package : schema::all_packages()) {
-    if (!std::ranges::binary_search(groups, package.group) ||
-        !std::ranges::binary_search(versions, package.version))
-      continue;
-    for (const schema::Type& type :
-         schema::all_types().subspan(package.type_first, package.type_count)) {
-      if (type.is_kind &&
-          std::ranges::binary_search(resources, std::string_view(plural_of(type.name))))
-        named[{package.group, package.version, type.name}] = &type;
+  return std::ranges::none_of(names_in(rule, "apiGroups"), is_open) &&
+         std::ranges::none_of(names_in(rule, "apiVersions"), is_open);
+}
+
+/// The names of the CustomResourceDefinitions that its rules may mean.
+std::set<std::string> definition_names(const json::Value& policy) {
+  std::set<std::string> names;
+  for (const json::Value& rule :
+       json::items_of(policy, "spec", "matchConstraints", "resourceRules")) {
+    if (!names_its_kinds(rule)) continue;
+    for (const std::string_view group : names_in(rule, "apiGroups")) {
+      for (const std::string_view resource : names_in(rule, "resources")) {
+        if (names.size() == definitions_max) return names;
+        std::string name = std::format("{}.{}", resource, group);
+        if (!is_built_in(group) && name.find_first_not_of(name_characters) == name.npos)
+          names.insert(std::move(name));
+      }
     }
   }
-  while (named.size() > kinds_max) named.erase(std::prev(named.end()));
-  kinds.merge(named);
+  return names;
+}
+
+bool is_checked(const json::Value& policy) {
+  return json::get_int(policy, "status", "observedGeneration").value_or(0) >=
+         kube::generation_of(policy);
 }
 
 class PolicyChecker {
  public:
-  explicit PolicyChecker(const json::Value& policy) {
-    const json::Array* rules = json::get_array(policy, "spec", "matchConstraints", "resourceRules");
-    for (std::size_t i = 0; rules && i < rules->size(); ++i) add_kinds((*rules)[i], kinds_);
-    const json::Value* kind = json::find(policy, "spec", "paramKind");
-    if (!kind) return;
-    const auto version = kube::parse_group_version(json::get_string(*kind, "apiVersion"));
-    const schema::Type* type =
-        schema::find_type(version.group, version.version, json::get_string(*kind, "kind"));
-    if (type) parameters_ = &schemas_.of(*type);
+  PolicyChecker(const json::Value& policy, std::span<const json::Value> definitions) {
+    for (const json::Value& rule :
+         json::items_of(policy, "spec", "matchConstraints", "resourceRules"))
+      if (names_its_kinds(rule)) add_kinds(rule, definitions);
+    const auto version =
+        kube::parse_group_version(json::get_string(policy, "spec", "paramKind", "apiVersion"));
+    const std::string_view kind = json::get_string(policy, "spec", "paramKind", "kind");
+    if (const schema::Type* type = schema::find_type(version.group, version.version, kind))
+      parameters_ = &schemas_.of(*type);
+    for (const json::Value& definition : definitions) {
+      if (json::get_string(definition, "spec", "group") == version.group &&
+          json::get_string(definition, "spec", "names", "kind") == kind)
+        parameters_ = schemas_.of(definition, version.version);
+    }
   }
 
   /// What is wrong with it for each kind. Nothing once the policy has had enough work or warnings.
   std::string warning(std::string_view expression) {
     std::vector<std::string> all;
-    for (const auto& [name, type] : kinds_) {
+    for (const auto& [name, object] : kinds_) {
       if (budget_.is_spent() || warning_bytes_ > warning_bytes_max) break;
-      const Schema& object = schemas_.of(*type);
-      const kube::cel::Declaration variables[] = {{.name = "object", .schema = &object},
-                                                  {.name = "oldObject", .schema = &object},
+      const kube::cel::Declaration variables[] = {{.name = "object", .schema = object},
+                                                  {.name = "oldObject", .schema = object},
                                                   {.name = "params", .schema = parameters_},
                                                   {.name = "request"},
                                                   {.name = "namespaceObject"},
@@ -166,6 +218,36 @@ class PolicyChecker {
  private:
   static constexpr std::size_t warning_bytes_max = std::size_t{128} * 1024;
 
+  void add_kinds(const json::Value& rule, std::span<const json::Value> definitions) {
+    const auto groups = names_in(rule, "apiGroups"), versions = names_in(rule, "apiVersions");
+    const auto resources = names_in(rule, "resources");
+    Kinds named;
+    for (const schema::Package& package : schema::all_packages()) {
+      if (!std::ranges::binary_search(groups, package.group) ||
+          !std::ranges::binary_search(versions, package.version))
+        continue;
+      for (const schema::Type& type :
+           schema::all_types().subspan(package.type_first, package.type_count)) {
+        if (type.is_kind &&
+            std::ranges::binary_search(resources, std::string_view(plural_of(type.name))))
+          named[{package.group, package.version, type.name}] = &schemas_.of(type);
+      }
+    }
+    for (const json::Value& definition : definitions) {
+      const std::string_view group = json::get_string(definition, "spec", "group");
+      if (!std::ranges::contains(groups, group) ||
+          !std::ranges::contains(resources,
+                                 json::get_string(definition, "spec", "names", "plural")))
+        continue;
+      for (const std::string_view version : versions) {
+        if (const Schema* object = schemas_.of(definition, version))
+          named[{group, version, json::get_string(definition, "spec", "names", "kind")}] = object;
+      }
+    }
+    while (named.size() > kinds_max) named.erase(std::prev(named.end()));
+    kinds_.merge(named);
+  }
+
   kube::cel::Budget budget_;
   std::size_t warning_bytes_ = 0;
   Schemas schemas_;
@@ -175,12 +257,11 @@ class PolicyChecker {
 
 }  // namespace
 
-Decision check_types(const json::Value& policy) {
+Decision check_types(const json::Value& policy, std::span<const json::Value> definitions) {
   Decision decision;
   const std::int64_t generation = kube::generation_of(policy);
-  if (json::get_int(policy, "status", "observedGeneration").value_or(0) >= generation)
-    return decision;
-  PolicyChecker checker(policy);
+  if (is_checked(policy)) return decision;
+  PolicyChecker checker(policy, definitions);
   json::Array warnings;
   const json::Array* validations = json::get_array(policy, "spec", "validations");
   for (std::size_t i = 0; validations && i < validations->size(); ++i) {
@@ -210,9 +291,31 @@ PolicyTypeController::PolicyTypeController(Hub& hub)
   });
 }
 
-Decision PolicyTypeController::reconcile(const std::string& key, WallTime) {
+Task<kube::ApiResult<>> PolicyTypeController::sync(std::string key) {
   const kube::ObjectPtr policy = policies_.get(key);
-  return policy ? check_types(*policy) : Decision();
+  if (!policy || is_checked(*policy)) co_return kube::ApiResult<>();
+  std::set<std::string> names = definition_names(*policy);
+  const auto parameters =
+      kube::parse_group_version(json::get_string(*policy, "spec", "paramKind", "apiVersion"));
+  if (!is_built_in(parameters.group)) {
+    // Without that group, the parameters have no known type.
+    const auto served = co_await hub().client().get_raw("/apis/" + parameters.to_string());
+    for (const json::Value& resource :
+         served ? json::items_of(*served, "resources") : std::span<const json::Value>()) {
+      const std::string_view name = json::get_string(resource, "name");
+      if (!name.contains('/') && json::get_string(resource, "kind") ==
+                                     json::get_string(*policy, "spec", "paramKind", "kind"))
+        names.insert(std::format("{}.{}", name, parameters.group));
+    }
+  }
+  std::vector<json::Value> definitions;
+  for (const std::string& name : names) {
+    // The controller manager's role may list all kinds, but not get them.
+    const json::Value found = CO_TRY(co_await hub().client().list(
+        custom_definitions, {}, {.field_selector = "metadata.name=" + name}));
+    std::ranges::copy(json::items_of(found, "items"), std::back_inserter(definitions));
+  }
+  co_return co_await hub().execute(check_types(*policy, definitions), component());
 }
 
 }  // namespace tripod::controllers

@@ -31,9 +31,12 @@ bool is_ours(std::string_view key) {
 
 /// A pod that is newer than the taint gets its whole time. Otherwise its controller would replace
 /// it without a pause. A date from a clock that was far ahead does not count.
-WallTime toleration_start(const json::Value& pod, const json::Value& taint, WallTime now) {
+WallTime toleration_start(const json::Value& pod, const json::Value& taint, WallTime now,
+                          const TaintTimes& first_seen) {
   constexpr std::chrono::minutes clock_skew_max{5};
-  const WallTime tainted = kube::time_at(taint, {"timeAdded"}).value_or(now);
+  const auto seen = first_seen.find(json::get_string(taint, "key"));
+  const WallTime tainted =
+      kube::time_at(taint, {"timeAdded"}).value_or(seen == first_seen.end() ? now : seen->second);
   const WallTime created = kube::created_at(pod).value_or(tainted);
   return created > now + clock_skew_max ? tainted : std::max(tainted, created);
 }
@@ -138,8 +141,8 @@ std::optional<json::Value> with_taints(const json::Value& node, bool evict, Wall
   return updated;
 }
 
-std::optional<Duration> tolerated_for(const json::Value& pod, const json::Value& node,
-                                      WallTime now) {
+std::optional<Duration> tolerated_for(const json::Value& pod, const json::Value& node, WallTime now,
+                                      const TaintTimes& first_seen) {
   const json::Array* taints = json::get_array(node, "spec", "taints");
   const json::Array* tolerations = json::get_array(pod, "spec", "tolerations");
   std::optional<Duration> shortest;
@@ -153,7 +156,7 @@ std::optional<Duration> tolerated_for(const json::Value& pod, const json::Value&
     if (!toleration) return Duration::zero();
     auto seconds = json::get_int(*toleration, "tolerationSeconds");
     if (!seconds) continue;
-    const WallTime since = toleration_start(pod, taint, now);
+    const WallTime since = toleration_start(pod, taint, now, first_seen);
     const WallTime end = kube::add_seconds(since, std::max<std::int64_t>(*seconds, 0));
     const Duration left = std::max(kube::time_between(now, end), Duration::zero());
     if (!shortest || left < *shortest) shortest = left;

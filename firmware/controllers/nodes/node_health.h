@@ -31,9 +31,12 @@ std::optional<json::Value> status_of_silent_node(const json::Value& node, WallTi
 /// Nothing if they are right already.
 std::optional<json::Value> with_taints(const json::Value& node, bool evict, WallTime now);
 
+/// By the keys of taints.
+using TaintTimes = std::map<std::string, WallTime, std::less<>>;
+
 /// How long the pod may stay on a node with these NoExecute taints: nothing: for ever; zero: not at
-/// all.
-std::optional<Duration> tolerated_for(const json::Value& pod, const json::Value& node,
-                                      WallTime now);
+/// all. A taint without a timeAdded counts from its time in `first_seen`, or else from now.
+std::optional<Duration> tolerated_for(const json::Value& pod, const json::Value& node, WallTime now,
+                                      const TaintTimes& first_seen = {});
 
 }  // namespace tripod::controllers

@@ -37,8 +37,10 @@ NodeLifecycleController::NodeLifecycleController(Hub& hub, NodeLifecycleConfig c
     const std::string name(kube::name_of(change.latest()));
     if (!change.now) {
       health_.erase(name);
+      taint_times_.erase(name);
       return;
     }
+    date_taints(*change.now);
     if (!change.before) {
       record(*change.now, kube::EventType::normal, "RegisteredNode",
              std::format("Node {} event: Registered Node {} in Controller", name, name));
@@ -55,6 +57,17 @@ NodeLifecycleController::NodeLifecycleController(Hub& hub, NodeLifecycleConfig c
     kube::ObjectPtr node = node_name.empty() ? nullptr : nodes_.get(node_name);
     if (node && has_no_execute_taint(*node)) queue().add(kube::key_of(*change.now));
   });
+}
+
+void NodeLifecycleController::date_taints(const json::Value& node) {
+  TaintTimes& times = taint_times_[std::string(kube::name_of(node))];
+  const TaintTimes before = std::exchange(times, {});
+  for (const json::Value& taint : json::items_of(node, "spec", "taints")) {
+    if (json::get_string(taint, "effect") != "NoExecute") continue;
+    const std::string_view key = json::get_string(taint, "key");
+    const auto known = before.find(key);
+    times.emplace(key, known == before.end() ? hub().clock().wall_now() : known->second);
+  }
 }
 
 void NodeLifecycleController::record(const json::Value& node, kube::EventType type,
@@ -183,7 +196,7 @@ Decision NodeLifecycleController::reconcile(const std::string& key, WallTime now
   std::string_view node_name = json::get_string(*pod, "spec", "nodeName");
   kube::ObjectPtr node = node_name.empty() ? nullptr : nodes_.get(node_name);
   if (!node) return decision;
-  auto left = tolerated_for(*pod, *node, now);
+  auto left = tolerated_for(*pod, *node, now, taint_times_[std::string(node_name)]);
   if (!left) return decision;
   if (*left > Duration::zero()) {
     decision.look_again_in(*left + std::chrono::milliseconds(1));

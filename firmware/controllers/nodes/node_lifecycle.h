@@ -29,6 +29,8 @@ class NodeLifecycleController final : public Controller {
   Task<void> taint(std::string name);
   Task<void> mark_pods_not_ready(std::string node);
   void take_census();
+  /// Notes when each NoExecute taint without a timeAdded was first seen.
+  void date_taints(const json::Value& node);
   /// Whether the zone of the node may lose the pods of one more node now.
   bool take_eviction(const json::Value& node);
   void enqueue_pods(std::string_view node);
@@ -40,6 +42,7 @@ class NodeLifecycleController final : public Controller {
   kube::Store& leases_;
   kube::Store& pods_;
   std::map<std::string, NodeHealth> health_;
+  std::map<std::string, TaintTimes, std::less<>> taint_times_;  // by node
   ZoneCensus census_;
   std::map<std::string, kube::TokenBucket> evictions_;  // by zone
 };

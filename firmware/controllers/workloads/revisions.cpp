@@ -37,6 +37,8 @@ bool has_template(const json::Value& revision, const json::Value& owner, const j
                               json::find(owner, "spec", "template"));
 }
 
+/// `kubectl rollout undo` compares the bytes of a revision with those that Go makes of the owner's
+/// template, whose keys are in order.
 json::Value with_sorted_keys(const json::Value& value) {
   if (const json::Array* list = value.if_array()) {
     json::Array sorted;
@@ -52,16 +54,8 @@ json::Value with_sorted_keys(const json::Value& value) {
   return sorted;
 }
 
-/// `kubectl rollout undo` and Kubernetes' conformance suite compare the bytes of what is kept with
-/// those that Go makes of the owner's template: keys in order, and until version 1.33 the time that
-/// a template does not have.
-json::Value as_go_writes(json::Value data) {
-  json::set(data, {"spec", "template", "metadata", "creationTimestamp"}, nullptr);
-  return with_sorted_keys(data);
-}
-
-json::Value new_revision(const kube::Resource& resource, const json::Value& owner, json::Value data,
-                         std::int64_t number, const NameTaken& taken) {
+json::Value new_revision(const kube::Resource& resource, const json::Value& owner,
+                         const json::Value& data, std::int64_t number, const NameTaken& taken) {
   const json::Value* pod_template = json::find(data, "spec", "template");
   std::string hash;
   std::string name;
@@ -84,7 +78,7 @@ json::Value new_revision(const kube::Resource& resource, const json::Value& owne
   json::ensure_array(revision, {"metadata", "ownerReferences"})
       .push_back(controller_reference(resource, owner));
   json::set(revision, {"revision"}, json::Value(number));
-  json::set(revision, {"data"}, as_go_writes(std::move(data)));
+  json::set(revision, {"data"}, with_sorted_keys(data));
   return revision;
 }
 
@@ -108,7 +102,7 @@ Revisions sort_revisions(const kube::Resource& resource, const json::Value& owne
   Revisions revisions;
   std::ranges::stable_sort(owned, {}, [](const kube::ObjectPtr& each) { return number_of(*each); });
   revisions.all = std::move(owned);
-  json::Value data = data_of(owner);
+  const json::Value data = data_of(owner);
   kube::ObjectPtr same;
   for (const kube::ObjectPtr& each : revisions.all) {
     if (has_template(*each, owner, data)) same = each;
@@ -121,7 +115,7 @@ Revisions sort_revisions(const kube::Resource& resource, const json::Value& owne
     json::set(newest, {"revision"}, json::Value(next));
     revisions.writes.push_back(update(kube::resources::controller_revisions, std::move(newest)));
   } else {
-    json::Value made = new_revision(resource, owner, std::move(data), next, taken);
+    json::Value made = new_revision(resource, owner, data, next, taken);
     revisions.is_unselected = !selector_of(resource, owner).matches(kube::labels_of(made));
     if (!revisions.is_unselected)
       revisions.writes.push_back(create(kube::resources::controller_revisions, std::move(made)));
@@ -138,7 +132,7 @@ json::Value template_of(const json::Value& revision) {
   const json::Value* kept = json::find(revision, "data", "spec", "template");
   json::Value pod_template = kept ? *kept : json::Value(json::Object());
   json::erase(pod_template, {"$patch"});
-  json::erase(pod_template, {"metadata", "creationTimestamp"});
+  json::erase(pod_template, {"metadata", "creationTimestamp"});  // null, up to release 0.4.0
   return pod_template;
 }
 

@@ -50,13 +50,25 @@ bool set_owner(json::Value& claim, const kube::Resource& resource, const json::V
   const auto found = std::ranges::find_if(all, [&](const json::Value& each) {
     return json::get_string(each, "uid") == kube::uid_of(owner);
   });
-  if ((found != all.end()) == wanted) return false;
-  if (wanted) {
-    all.push_back(controller_reference(resource, owner));
-  } else {
-    all.erase(found);
-  }
+  if (found == all.end() ? !wanted : wanted && json::get_bool(*found, "controller")) return false;
+  if (found != all.end()) all.erase(found);
+  if (wanted) all.push_back(controller_reference(resource, owner));
   return true;
+}
+
+/// An operator, or an earlier set or pod of the same name. The claim's end is then up to that one.
+bool has_other_controller(const Plan& plan, const json::Value& pod, const json::Value& claim) {
+  return std::ranges::any_of(
+      json::items_of(claim, "metadata", "ownerReferences"), [&](const json::Value& owner) {
+        const std::string_view uid = json::get_string(owner, "uid");
+        if (uid == kube::uid_of(plan.owner) || uid == kube::uid_of(pod)) return false;
+        const auto is_named = [&](std::string_view kind, const json::Value& object) {
+          return json::get_string(owner, "kind") == kind &&
+                 json::get_string(owner, "name") == kube::name_of(object);
+        };
+        return json::get_bool(owner, "controller") || is_named("StatefulSet", plan.owner) ||
+               is_named("Pod", pod);
+      });
 }
 
 json::Value claim_from(const Plan& plan, const json::Value& claim_template, std::int64_t ordinal) {
@@ -114,11 +126,12 @@ bool make_claims(Plan& plan, std::int64_t ordinal) {
 
 bool settle_claims(Plan& plan, std::int64_t ordinal, const json::Value& pod) {
   const json::Array* templates = claim_templates(plan);
-  const Owners wanted = wanted_owners(plan, ordinal);
   for (std::size_t i = 0; templates && i < templates->size(); ++i) {
     const kube::ObjectPtr present = plan.view.claim(claim_name(plan, (*templates)[i], ordinal));
     if (!present) continue;
     json::Value claim = *present;
+    const Owners wanted =
+        has_other_controller(plan, pod, claim) ? Owners() : wanted_owners(plan, ordinal);
     const bool by_set = set_owner(claim, kube::resources::stateful_sets, plan.owner, wanted.set);
     const bool by_pod = set_owner(claim, kube::resources::pods, pod, wanted.pod);
     if (!by_set && !by_pod) continue;
