@@ -37,6 +37,7 @@
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/apiserver/usage/usage.h"
 #include "firmware/apiserver/version.h"
+#include "firmware/kube/cel/value.h"
 #include "firmware/kube/diagnostics/zpages.h"
 #include "platform/http/charge.h"
 #include "platform/pki/authority.h"
@@ -495,6 +496,15 @@ Task<kube::Outcome<bool>> Server::Impl::answer_watch(http::Exchange* exchange, C
   co_return true;
 }
 
+/// The parameter means nothing to watches and streams, and a proxy passes it on.
+static kube::Outcome<> check_timeout(const RequestInfo& info) {
+  const std::string_view text = info.query.get("timeout");
+  if (text.empty() || info.is_watch() || Doors::leads(info) || kube::cel::parse_duration(text))
+    return {};
+  return std::unexpected(kube::errors::bad_request(std::format(
+      "invalid timeout specified in the request URL - time: invalid duration \"{:.64}\"", text)));
+}
+
 /// Lasts as long as both sides want, so that it counts by what it holds, as watches do.
 Task<std::optional<Reply>> Server::Impl::answer_door(http::Exchange* exchange,
                                                      const ParsedRequest* parsed,
@@ -533,6 +543,7 @@ Task<std::optional<Reply>> Server::Impl::answer(Request* request, const ParsedRe
   const auto denied = co_await access_->authorize(identity, info, exchange->peer().owner, &reason);
   if (witness) witness->judged(!denied, reason);
   if (denied) co_return error_reply(*denied);
+  if (const auto timeout = check_timeout(*info); !timeout) co_return error_reply(timeout.error());
   const bool writes = info->is_mutating();
   const bool aggregated = aggregator_->leads(info->path);
   const bool leads_away = aggregated || Doors::leads(*info);

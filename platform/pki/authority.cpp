@@ -24,7 +24,6 @@ namespace {
 
 constexpr std::size_t pem_bytes_max = 8192;
 constexpr std::size_t serial_bytes = 16;
-constexpr std::chrono::hours backdating{1};
 
 int draw(void* entropy, unsigned char* out, std::size_t size) {
   static_cast<os::Entropy*>(entropy)->fill(std::as_writable_bytes(std::span(out, size)));
@@ -246,7 +245,7 @@ Result<Authority> Authority::create(std::string common_name, std::chrono::days l
   TRY(generate(key, entropy));
   auto name = TRY(distinguished_name(common_name, ""));
   Writer writer;
-  Signing signing{name, name, key.context, key.context, now - backdating, now + lifetime};
+  Signing signing{name, name, key.context, key.context, now - default_backdating, now + lifetime};
   TRY(begin(writer, signing, entropy));
   TRY(describe_authority(writer, name_constraints));
   auto pair = TRY(tripod::pki::sign(writer, key, entropy));
@@ -278,7 +277,7 @@ Result<> prepare(Writer& writer, const CertificateRequest& request, const std::s
   if (!subject) return std::unexpected(subject.error());
   if (!issuer) return std::unexpected(issuer.error());
   const WallTime end_at = std::min<WallTime>(now + request.lifetime, facts.not_after);
-  WallTime begin_at = now - backdating;
+  WallTime begin_at = now - request.backdating;
   if (request.since_authority) {
     begin_at = request.client ? facts.not_before
                               : std::min<WallTime>(begin_at, end_at - server_validity_max);

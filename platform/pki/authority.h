@@ -18,6 +18,8 @@ struct KeyPair {
   friend bool operator==(const KeyPair&, const KeyPair&) = default;
 };
 
+inline constexpr std::chrono::hours default_backdating{1};
+
 struct CertificateRequest {
   std::string common_name;
   std::string organization;        // one or none: mbedTLS writes each attribute once
@@ -30,6 +32,8 @@ struct CertificateRequest {
   bool since_authority = false;
   /// Of a key that is no stranger's: one of another kind than make_key() makes will do.
   bool any_key = false;
+  /// For clocks that are a little behind.
+  std::chrono::seconds backdating = default_backdating;
 };
 
 class Authority {
@@ -42,8 +46,7 @@ class Authority {
   /// it is named in a way that certificates of ours could not repeat.
   static Result<Authority> open(KeyPair pair, os::Entropy& entropy);
 
-  /// A new key and its certificate. Valid from an hour before `now`, for boards whose clock is a
-  /// little behind, and never longer than the authority itself.
+  /// A new key and its certificate. Never valid for longer than the authority itself.
   Result<KeyPair> issue(const CertificateRequest& request, WallTime now,
                         os::Entropy& entropy) const;
   /// The certificate for a key that is elsewhere, for whoever proves to have it by a request (PKCS

@@ -55,7 +55,7 @@ json::Value empty_table(const Resource& resource, std::string_view version, bool
   table["kind"] = "Table";
   table["apiVersion"] = meta_version(version);
   table["metadata"] = json::Object();
-  table["columnDefinitions"] = std::move(columns);
+  table["columnDefinitions"] = with_columns ? json::Value(std::move(columns)) : json::Value();
   table["rows"] = json::Array();
   return table;
 }

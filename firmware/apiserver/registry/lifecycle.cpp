@@ -183,7 +183,7 @@ kube::Outcome<Decision> decide_update(const Resource& resource, const json::Valu
   if (is_finished(resource, current, desired))
     return Decision{Decision::Action::remove, std::move(desired)};
   if (kube::fields::is_same_but_for_times(desired, current))
-    return Decision{Decision::Action::keep, {}};
+    return Decision{Decision::Action::keep, std::move(desired)};
   return Decision{Decision::Action::write, std::move(desired)};
 }
 

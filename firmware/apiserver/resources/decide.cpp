@@ -308,13 +308,14 @@ Task<kube::Outcome<Decision>> decide(Writing* writing, const json::Value* curren
   admission::Write write = write_of(*writing, operation, current, draft.object);
   const admission::Question question = question_of(*writing, operation);
   for (const Step& step : steps) {
-    if (step.work) CO_TRY(co_await take(&step, &draft));
-    if (draft.action == Decision::Action::keep) co_return Decision{};
+    // An update that changes nothing is still validated: a policy may be newer than the object.
+    if (step.work && draft.action != Decision::Action::keep) CO_TRY(co_await take(&step, &draft));
     if (step.plugins) {
       CO_TRY(co_await admission::admit(&writing->backend.plugins, &writing->known, &write,
                                        &question, *step.plugins));
     }
   }
+  if (draft.action == Decision::Action::keep) co_return Decision{};
   co_return Decision{draft.action, std::move(draft.object)};
 }
 

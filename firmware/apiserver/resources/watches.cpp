@@ -67,7 +67,8 @@ class Encoder {
     object["apiVersion"] = call_.row->kind.group_version().to_string();
     object["metadata"] = std::move(metadata);
     if (call_.render.accepted.form == Form::table) {
-      json::Value table = empty_table(*call_.row, call_.render.accepted.version, false);
+      json::Value table =
+          render(*call_.row, object, call_.render, !std::exchange(columns_sent_, true));
       json::set(table, {"metadata"}, object["metadata"]);
       append_event(out, media(), "BOOKMARK", table);
       return;

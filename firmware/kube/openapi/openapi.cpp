@@ -36,7 +36,9 @@ constexpr std::string_view patch_types[] = {
     "application/json-patch+json", "application/merge-patch+json", "application/apply-patch+yaml",
     "application/strategic-merge-patch+json"};
 
-std::string parameters_json(std::span<const Parameter> parameters, std::string_view where) {
+/// With a comma behind it. Go's types leave out an empty list.
+std::string parameters_member(std::span<const Parameter> parameters, std::string_view where) {
+  if (parameters.empty()) return {};
   std::string list = "[";
   for (const Parameter& parameter : parameters) {
     if (list.size() > 1) list += ',';
@@ -44,7 +46,7 @@ std::string parameters_json(std::span<const Parameter> parameters, std::string_v
         R"({{"name":"{}","in":"{}",{}"schema":{{"type":"{}","uniqueItems":true}}}})",
         parameter.name, where, where == "path" ? R"("required":true,)" : "", parameter.type);
   }
-  return list += ']';
+  return std::format(R"("parameters":{}],)", list);
 }
 
 std::string content(const Type* type, std::string_view media_type = "application/json") {
@@ -76,11 +78,11 @@ struct Operation {
 };
 
 std::string render(const Operation& operation, const GroupVersionKind& kind) {
-  std::string text = std::format(R"("{}":{{"parameters":{})", operation.method,
-                                 parameters_json(operation.parameters, "query"));
-  if (!operation.request.empty()) text += "," + operation.request;
+  std::string text = std::format(R"("{}":{{{})", operation.method,
+                                 parameters_member(operation.parameters, "query"));
+  if (!operation.request.empty()) text += operation.request + ",";
   text += std::format(
-      R"(,"responses":{{"{}":{{"description":"OK",{}}},"401":{{"description":"Unauthorized"}}}})",
+      R"("responses":{{"{}":{{"description":"OK",{}}},"401":{{"description":"Unauthorized"}}}})",
       operation.success, content(operation.answer));
   text += std::format(
       R"(,"x-kubernetes-action":"{}","x-kubernetes-group-version-kind":{{"group":"{}","version":"{}","kind":"{}"}}}})",
@@ -189,9 +191,9 @@ class Document {
     std::vector<Parameter> parameters;
     if (path.contains("{name}")) parameters.push_back({"name", "string"});
     if (path.contains("{namespace}")) parameters.push_back({"namespace", "string"});
-    std::string item = "{";
+    std::string item = "{" + parameters_member(parameters, "path");
     for (const Operation& operation : operations) item += render(operation, resource.kind) + ",";
-    item += std::format(R"("parameters":{}}})", parameters_json(parameters, "path"));
+    item.back() = '}';
     paths_[path] = std::move(item);
   }
 

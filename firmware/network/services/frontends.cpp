@@ -75,6 +75,7 @@ class SliceIndex {
  public:
   SliceIndex(std::span<const kube::ObjectPtr> slices, int family, const NodeView& node) {
     for (const kube::ObjectPtr& slice : slices) {
+      if (json::find(*slice, "metadata", "labels", "service.kubernetes.io/headless")) continue;
       const std::size_t index = slices_.size();
       if (slices_.emplace_back(candidates_of(*slice, family, node)).empty()) continue;
       for (const json::Value& port : items_of(*slice, "ports")) {

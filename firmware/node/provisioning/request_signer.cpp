@@ -22,7 +22,8 @@ Result<std::string> RequestSigner::sign(const std::string& request, const Facts&
        .server = server,
        .client = !server,
        .lifetime = lifetime,
-       .any_key = true},
+       .any_key = true,
+       .backdating = std::chrono::minutes(5)},  // as kube-controller-manager
       now, entropy_);
 }
 
