@@ -228,7 +228,7 @@ Result<std::string> Agent::authenticate(const http::Exchange& exchange) const {
   if (!peer.certificate ||
       !(identity_.is_administrator(*peer.certificate) ||
         (reads_status && is_voting_board(*peer.certificate))) ||
-      peer.certificate->not_after < world_.clock.wall_now()) {
+      !peer.certificate->names_user(world_.clock.wall_now())) {
     return fail(ErrorCode::denied,
                 "expected the client certificate of an administrator (group system:masters)");
   }

@@ -10,7 +10,7 @@
 namespace tripod::management {
 
 bool Identity::is_administrator(const os::PeerCertificate& peer) const {
-  return std::ranges::contains(peer.organizations, administrators) &&
+  return std::ranges::contains(peer.organizations, administrators) && !peer.common_name.empty() &&
          peer.common_name != "kube-apiserver-kubelet-client" &&
          !std::ranges::contains(refused_names, peer.common_name);
 }

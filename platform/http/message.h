@@ -64,6 +64,7 @@ struct Peer {
   std::string in_process_user;                 // "system:kube-scheduler", when in_process
   std::vector<std::string> in_process_groups;  //
   quota::Owner owner;  // whose share its messages count in; empty in process
+  bool has_untrusted_certificate = false;
 };
 
 /// One request and its response, from the server's side. When the peer goes away, the scope of the

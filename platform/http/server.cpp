@@ -101,6 +101,7 @@ void Server::serve(std::unique_ptr<os::Stream> stream) {
   entry->peer.address = stream->remote();
   if (const os::TlsInfo* tls = stream->tls()) {
     entry->peer.certificate = tls->certificate;
+    entry->peer.has_untrusted_certificate = tls->has_untrusted_certificate;
     entry->alpn = tls->alpn;
   }
   entry->peer.owner = owner_of(entry->peer);

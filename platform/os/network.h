@@ -32,12 +32,16 @@ struct PeerCertificate {
   std::string common_name;
   std::vector<std::string> organizations;
   WallTime not_after;
+
+  /// Kubernetes takes a certificate without a common name for nobody's, whatever its groups are.
+  bool names_user(WallTime now) const { return !common_name.empty() && now <= not_after; }
 };
 
 /// Facts of a TLS session; a plain stream has none.
 struct TlsInfo {
   std::string alpn;                                    // "h2", "http/1.1", or empty
   std::shared_ptr<const PeerCertificate> certificate;  // null when the peer showed none
+  bool has_untrusted_certificate = false;              // it showed one that proves nothing
 };
 
 /// Receives what happens on a stream. Owned by the stream's user; outlives the stream.

@@ -5,6 +5,8 @@
 #include <format>
 #include <utility>
 
+#include "platform/base/encoding/utf8.h"
+
 namespace tripod::tls {
 namespace {
 
@@ -48,6 +50,21 @@ constexpr std::pair<int, std::string_view> alert_names[] = {
     {MBEDTLS_SSL_ALERT_MSG_NO_APPLICATION_PROTOCOL, "no application protocol"},
 };
 
+/// A BMPString has two bytes for each character, and Go reads a T61String as Latin-1.
+std::string decode_name(const mbedtls_asn1_buf& value) {
+  const BytesView bytes = x509::view_of(value);
+  const std::size_t width = value.tag == MBEDTLS_ASN1_BMP_STRING ? 2 : 1;
+  if (width == 1 && value.tag != MBEDTLS_ASN1_T61_STRING) return std::string(bytes);
+  std::string text;
+  for (std::size_t at = 0; at + width <= bytes.size(); at += width) {
+    std::uint32_t code = 0;
+    for (const char byte : bytes.substr(at, width))
+      code = code << 8U | static_cast<unsigned char>(byte);
+    append_utf8(text, code);
+  }
+  return to_utf8(text);  // without surrogates
+}
+
 }  // namespace
 
 std::vector<BytesView> encoded_chain(const mbedtls_x509_crt* list) {
@@ -62,7 +79,7 @@ std::shared_ptr<const os::PeerCertificate> describe_certificate(const mbedtls_x5
   auto peer = std::make_shared<os::PeerCertificate>();
   for (const mbedtls_asn1_named_data* part = &leaf.subject; part != nullptr; part = part->next) {
     std::string_view oid(reinterpret_cast<const char*>(part->oid.p), part->oid.len);
-    std::string value(reinterpret_cast<const char*>(part->val.p), part->val.len);
+    std::string value = decode_name(part->val);
     if (oid == MBEDTLS_OID_AT_CN) {
       peer->common_name = std::move(value);
     } else if (oid == MBEDTLS_OID_AT_ORGANIZATION) {

@@ -142,10 +142,10 @@ Task<kube::Outcome<Judge::Proof>> Access::prove(Shown shown) {
   co_return std::unexpected(kube::errors::unauthorized());
 }
 
-/// A certificate counts before a token.
+/// A certificate counts before a token. With one that is refused, the caller is not anonymous.
 Task<kube::Outcome<Caller>> Access::authenticate(const http::Exchange* exchange) {
-  Caller caller = CO_TRY(by_connection(*exchange));
-  if (caller.authenticated) co_return caller;
+  kube::Outcome<Caller> caller = by_connection(*exchange);
+  if (caller && caller->authenticated) co_return caller;
   std::string token = CO_TRY(token_in(exchange->request().headers));
   if (token.empty()) co_return caller;
   Proof proof = CO_TRY(co_await prove(

@@ -94,6 +94,8 @@ kube::Outcome<Caller> identify(const http::Peer& peer, WallTime now) {
   if (peer.in_process) {
     caller.user = peer.in_process_user;
     caller.groups = peer.in_process_groups;
+  } else if (peer.has_untrusted_certificate) {
+    return std::unexpected(kube::errors::unauthorized());
   } else if (peer.certificate) {
     const bool is_ours = peer.certificate->common_name == kubelets_caller;
     if (is_ours || peer.certificate->not_after < now)

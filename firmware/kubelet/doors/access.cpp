@@ -61,7 +61,8 @@ std::string_view part_of_node(std::string_view path) {
 
 Task<int> DoorAccess::judge(const http::Exchange* exchange) {
   const http::RequestHead& request = exchange->request();
-  const auto& certificate = exchange->peer().certificate;
+  auto certificate = exchange->peer().certificate;
+  if (certificate && !certificate->names_user(clock_.wall_now())) certificate.reset();
   if (certificate && std::ranges::contains(certificate->organizations, masters)) co_return 200;
   std::string_view token = request.headers.get("authorization");
   constexpr std::string_view scheme = "Bearer ";
@@ -74,7 +75,7 @@ Task<int> DoorAccess::judge(const http::Exchange* exchange) {
   if (const auto known = answers_.find(key); known != answers_.end() && now < known->second.until)
     co_return known->second.status;
   // A review that failed refuses the request, but is not cached.
-  auto caller = co_await identify(exchange, std::string(token));
+  auto caller = co_await identify(certificate.get(), std::string(token));
   if (!caller) co_return 401;
   int status = caller->is_null() ? 401 : 200;
   if (status == 200 && !is_master(*caller)) {
@@ -89,10 +90,10 @@ Task<int> DoorAccess::judge(const http::Exchange* exchange) {
   co_return status;
 }
 
-Task<kube::ApiResult<json::Value>> DoorAccess::identify(const http::Exchange* exchange,
+Task<kube::ApiResult<json::Value>> DoorAccess::identify(const os::PeerCertificate* certificate,
                                                         std::string token) {
   json::Object caller;
-  if (const auto& certificate = exchange->peer().certificate) {
+  if (certificate != nullptr) {
     json::Array groups;
     for (const std::string& group : certificate->organizations) groups.emplace_back(group);
     groups.emplace_back("system:authenticated");

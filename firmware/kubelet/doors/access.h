@@ -26,7 +26,8 @@ class DoorAccess {
     MonotonicTime until{};
   };
   /// The caller as the spec of a SubjectAccessReview has it; null when the token is not valid.
-  Task<kube::ApiResult<json::Value>> identify(const http::Exchange* exchange, std::string token);
+  Task<kube::ApiResult<json::Value>> identify(const os::PeerCertificate* certificate,
+                                              std::string token);
   Task<kube::ApiResult<bool>> may(json::Value caller, std::string verb, std::string part);
 
   kube::Client& api_;

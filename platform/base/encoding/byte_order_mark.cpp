@@ -2,23 +2,12 @@
 
 #include <cstdint>
 
+#include "platform/base/encoding/utf8.h"
+
 namespace tripod {
 namespace {
 
 using namespace std::string_view_literals;
-
-void append_utf8(std::string& out, std::uint32_t code_point) {
-  if (code_point < 0x80) {
-    out += static_cast<char>(code_point);
-    return;
-  }
-  const unsigned following = code_point < 0x800 ? 1 : code_point < 0x10000 ? 2 : 3;
-  const std::uint32_t lead = (0xFF80U >> following) & 0xFFU;
-  out += static_cast<char>(lead | code_point >> (6 * following));
-  for (unsigned i = following; i > 0; --i) {
-    out += static_cast<char>(0x80U | (code_point >> (6 * (i - 1)) & 0x3FU));
-  }
-}
 
 /// RFC 2781, section 2.2.
 Result<std::string> decode_utf16(BytesView bytes, bool big_endian) {

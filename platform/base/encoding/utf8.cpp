@@ -15,6 +15,19 @@ std::size_t sequence_length(std::uint8_t lead) {
 
 }  // namespace
 
+void append_utf8(std::string& out, std::uint32_t code_point) {
+  if (code_point < 0x80) {
+    out += static_cast<char>(code_point);
+    return;
+  }
+  const unsigned following = code_point < 0x800 ? 1 : code_point < 0x10000 ? 2 : 3;
+  const std::uint32_t lead = (0xFF80U >> following) & 0xFFU;
+  out += static_cast<char>(lead | code_point >> (6 * following));
+  for (unsigned i = following; i > 0; --i) {
+    out += static_cast<char>(0x80U | (code_point >> (6 * (i - 1)) & 0x3FU));
+  }
+}
+
 bool is_utf8(std::string_view text) {
   std::size_t at = 0;
   const auto byte = [&text](std::size_t i) { return static_cast<std::uint8_t>(text[i]); };

@@ -12,6 +12,7 @@ namespace tripod {
 bool is_utf8(std::string_view text);
 /// U+FFFD in place of each byte that belongs to no character.
 std::string to_utf8(std::string_view text);
+void append_utf8(std::string& out, std::uint32_t code_point);
 
 /// The others go on with the character before them.
 constexpr bool begins_character(char byte) {

@@ -190,7 +190,8 @@ void ServerSession::produce_head(Bytes& out) {
   }
   if (!request_ended_) keep_alive_ = false;  // the rest of the request may be long
   // A refused certificate can be replaced only in a new handshake.
-  if (stream_->response->status == 401 && peer_.certificate) keep_alive_ = false;
+  if (stream_->response->status == 401 && (peer_.certificate || peer_.has_untrusted_certificate))
+    keep_alive_ = false;
   if (!keep_alive_) append_field(out, "connection", "close");
   out += "\r\n";
 }

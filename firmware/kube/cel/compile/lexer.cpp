@@ -27,21 +27,6 @@ bool is_letter(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
 }
 
-void append_utf8(std::string& to, char32_t c) {
-  const auto push = [&to](char32_t byte) { to += static_cast<char>(byte); };
-  if (c < 0x80) {
-    push(c);
-  } else if (c < 0x800) {
-    push(0xc0 | c >> 6);
-    push(0x80 | (c & 0x3f));
-  } else {
-    push(c < 0x10000 ? 0xe0 | c >> 12 : 0xf0 | c >> 18);
-    if (c >= 0x10000) push(0x80 | (c >> 12 & 0x3f));
-    push(0x80 | (c >> 6 & 0x3f));
-    push(0x80 | (c & 0x3f));
-  }
-}
-
 class Lexer {
  public:
   Lexer(std::string_view text, std::size_t& at) : text_(text), at_(at) {}
