@@ -3,8 +3,21 @@
 #include <format>
 
 #include "firmware/kubelet/making/resources.h"
+#include "firmware/kubelet/pods/steps.h"
 
 namespace tripod::kubelet {
+
+void Commons::note(const json::Value& pod, std::string_view container, kube::EventType type,
+                   std::string_view reason, std::string_view message) {
+  const std::vector<Member> members = members_of(pod);
+  const Member* member = find_member(members, container);
+  const Member::Kind kind = member == nullptr ? Member::Kind::regular : member->kind;
+  const std::string_view list = kind == Member::Kind::regular     ? "containers"
+                                : kind == Member::Kind::ephemeral ? "ephemeralContainers"
+                                                                  : "initContainers";
+  events.record(kube::resources::pods, pod, type, reason, message, {},
+                std::format("spec.{}{{{}}}", list, container));
+}
 
 void Commons::note_node(kube::EventType type, std::string_view reason, std::string_view message) {
   // Kubelets give the name as the uid, and `kubectl describe node` searches for that.

@@ -57,6 +57,9 @@ struct Commons {
             std::string_view message) {
     events.record(kube::resources::pods, pod, type, reason, message);
   }
+  /// Records an event about one container of the pod.
+  void note(const json::Value& pod, std::string_view container, kube::EventType type,
+            std::string_view reason, std::string_view message);
   /// Records an event about the Node.
   void note_node(kube::EventType type, std::string_view reason, std::string_view message);
 

@@ -440,6 +440,18 @@ void Kubelet::admit_resizes() {
     waiting.erase(next);
   }
   for (PodWorker* worker : waiting) worker->answer_resize(refusal(worker));
+  const std::uint64_t shares = burstable_shares(active_pods());
+  if (std::exchange(burstable_shares_, shares) != shares) living_->spawn(weigh_burstable_pods());
+}
+
+Task<void> Kubelet::weigh_burstable_pods() {
+  const os::GroupLimits limits{.cpu_shares = burstable_shares_};
+  const Result<> weighed = co_await commons_.on_lane([&] {
+    return machine_.ground.bound_group(commons_.all_pods_group() + "/burstable", limits);
+  });
+  if (!weighed)
+    log_.warn("the CPU weight of Burstable pods is not set",
+              LogField("why", weighed.error().message));
 }
 
 bool Kubelet::has_port_of(const json::Value& pod) const {

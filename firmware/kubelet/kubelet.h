@@ -96,7 +96,9 @@ class Kubelet {
   void on_mirror(const json::Value& mirror);
   /// `allocated`: an earlier version of the pod, whose resources it has until it is resized.
   void begin(kube::ObjectPtr pod, PodView view, const json::Value* allocated = nullptr);
+  /// Called whenever the pods or their resources may have changed.
   void admit_resizes();
+  Task<void> weigh_burstable_pods();
   Task<void> live(std::string uid);
   /// Gives a retired pod a worker again if it is being deleted or is gone, to remove its logs.
   void clean_up_if_deleted(const kube::ObjectPtr& pod);
@@ -130,6 +132,7 @@ class Kubelet {
   std::map<std::string, std::string> retired_;  // keys by uid
   std::function<void(const ImageDamage&)> on_image_damage_;
   Scope* living_ = nullptr;
+  std::uint64_t burstable_shares_ = 0;
   bool shuts_down_ = false;
   bool knows_all_pods_ = false;
 };

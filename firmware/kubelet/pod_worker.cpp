@@ -8,6 +8,7 @@
 #include "firmware/kube/values/seconds.h"
 #include "firmware/kubelet/devices/device_status.h"
 #include "firmware/kubelet/doors/logs.h"
+#include "firmware/kubelet/making/bundle.h"
 #include "firmware/kubelet/making/signals.h"
 #include "firmware/kubelet/pods/admission.h"
 #include "firmware/kubelet/pods/records.h"
@@ -71,6 +72,14 @@ void remove_old_logs(os::PodGround& ground, const std::string& folder, int lates
     if (attempt && *attempt < latest - 1)
       std::ignore = ground.remove_tree(std::format("{}/{}", folder, name));
   }
+}
+
+void count_termination(const Commons& commons, const Member* member, const RunEnd& end) {
+  if (member == nullptr) return;
+  const char* type = member->kind == Member::Kind::regular     ? "container"
+                     : member->kind == Member::Kind::ephemeral ? "ephemeral_container"
+                                                               : "init_container";
+  commons.metrics->container_terminated(type, end.code, end.reason);
 }
 
 /// They are added while a pod runs, so they can take it beyond check_counts(). False: none was to
@@ -294,6 +303,7 @@ Task<bool> PodWorker::prepare_sandbox(Steps* steps) {
     const MonotonicTime began = commons_.world.clock.now();
     auto placed = co_await make_place();
     commons_.metrics->runtime_operation("run_podsandbox", began, placed.has_value());
+    if (has_own_users(*pod)) commons_.metrics->user_namespace_sandbox_created(placed.has_value());
     if (!placed) {
       co_return failed(
           "FailedCreatePodSandBox",
@@ -383,6 +393,7 @@ Task<void> PodWorker::settle_run(std::string container, os::ContainerEnd end) {
   ContainerView& own = view_.containers[container];
   if (!own.runs() || own.latest->id != run.id) co_return;  // somebody else was quicker
   if (end.known && !ending_since_ && (end.code != 0 || own.unhealthy)) suspect_images(run);
+  count_termination(commons_, find_member(members, container), ended);
   own.latest->end = std::move(ended);
   own.latest->again = own.again;
   own.latest->ended_with_pod = ending_since_ && !shutdown_;
@@ -428,7 +439,7 @@ Task<void> PodWorker::start(std::string container) {
       own.waiting = {"CrashLoopBackOff",
                      std::format("back-off {} restarting failed container={} pod={}",
                                  duration_text(pause.pause()), container, full_name(*pod))};
-      commons_.note(*pod, kube::EventType::warning, "BackOff",
+      commons_.note(*pod, container, kube::EventType::warning, "BackOff",
                     std::format("Back-off restarting failed container {} in pod {}", container,
                                 full_name(*pod)));
       co_return try_again(*wait);
@@ -463,6 +474,7 @@ Task<void> PodWorker::start(std::string container) {
   own.again = own.earlier = false;
   if (own.latest->end) {
     suspect_images(*own.latest);
+    count_termination(commons_, find_member(members_of(*pod), container), *own.latest->end);
     report();
     co_await remove_run(&commons_, std::string(kube::uid_of(*pod)), own.latest->id);
     woken_.notify();
@@ -497,7 +509,7 @@ Task<Duration> PodWorker::say_goodbye(const Run* run, Duration grace) {
                                  view_.ips.empty() ? "" : view_.ips.front(), true};
   const auto done = co_await checker_.check(hook, &checked, grace);
   if (!done && done.error() != ErrorCode::cancelled) {
-    commons_.note(*pod, kube::EventType::warning, "FailedPreStopHook",
+    commons_.note(*pod, run->container, kube::EventType::warning, "FailedPreStopHook",
                   std::format("PreStopHook failed: {}", done.error().message));
   }
   co_return std::max(grace - (commons_.world.clock.now() - since), grace_min);
@@ -523,25 +535,40 @@ Duration PodWorker::grace_after_probe(std::string_view container) const {
   return seconds ? grace_of(*seconds) : grace();
 }
 
-Task<void> PodWorker::stop(std::string container, std::string why, Duration grace) {
+/// Waits until these containers have ended, or for `timeout`. Fails only when it is cancelled.
+Task<Result<>> PodWorker::await_ends(std::vector<std::string> folders, Duration timeout) {
+  os::Clock& clock = commons_.world.clock;
+  const MonotonicTime until = clock.now() + timeout;
+  for (const std::string& folder : folders) {
+    while (!commons_.containers.end_of(folder) && clock.now() < until) {
+      const auto heard = co_await async::with_timeout(clock, until - clock.now(), ended_.wait());
+      if (!heard && heard.error() == ErrorCode::cancelled) co_return heard;
+    }
+  }
+  co_return Result<>{};
+}
+
+Task<void> PodWorker::stop(std::string container, std::string why, Duration grace,
+                           std::vector<std::string> earlier) {
   const ContainerView& own = view_.containers[container];
   if (!own.runs()) co_return;
   const Run run = *own.latest;
   const std::string folder = commons_.container_folder(run.id);
-  commons_.note(*pod_, kube::EventType::normal, "Killing",
+  commons_.note(*pod_, container, kube::EventType::normal, "Killing",
                 why.empty() ? std::format("Stopping container {}", container) : why);
   forbid_freezing(commons_, run.id);
   if (grace > Duration()) grace = co_await say_goodbye(&run, grace);
   os::Clock& clock = commons_.world.clock;
+  if (!earlier.empty()) {
+    const MonotonicTime until = clock.now() + grace;
+    if (!co_await await_ends(std::move(earlier), grace)) co_return;
+    grace = std::max(until - clock.now(), grace_min);
+  }
   const MonotonicTime began = clock.now();
   for (auto [number, patience] :
        {std::pair(run.stop_signal, grace), std::pair(signal_kill, kill_patience)}) {
     commons_.containers.signal(folder, number);
-    const MonotonicTime until = clock.now() + patience;
-    while (!commons_.containers.end_of(folder) && clock.now() < until) {
-      auto heard = co_await async::with_timeout(clock, until - clock.now(), ended_.wait());
-      if (!heard && heard.error() == ErrorCode::cancelled) co_return;
-    }
+    if (!co_await await_ends({folder}, patience)) co_return;
     if (commons_.containers.end_of(folder)) break;
   }
   commons_.metrics->runtime_operation("stop_container", began,
@@ -549,26 +576,27 @@ Task<void> PodWorker::stop(std::string container, std::string why, Duration grac
   co_await settle();
 }
 
-/// Sidecars go last, in the opposite order of their start.
+/// All hooks begin at once (KEP-753). Sidecars get their signal last, in the opposite order of their
+/// start.
 Task<void> PodWorker::stop_all() {
   async::ScopeCore& scope = co_await async::current_scope();
   const kube::ObjectPtr pod = pod_;
   const std::vector<Member> members = members_of(*pod);
   if (!ending_since_) ending_since_ = commons_.world.clock.now();
-  const auto left = [&] {
-    return std::max(*ending_since_ + grace() - commons_.world.clock.now(), grace_min);
-  };
-  {
-    async::ChildScope stopping(scope);
-    for (const Member& member : members) {
-      if (member.kind != Member::Kind::sidecar)
-        stopping.spawn(stop(std::string(member.name), "", left()));
+  const Duration left = std::max(*ending_since_ + grace() - commons_.world.clock.now(), grace_min);
+  async::ChildScope stopping(scope);
+  std::vector<std::string> earlier;
+  for (const bool of_sidecars : {false, true}) {
+    for (const Member& member : members | std::views::reverse) {
+      const ContainerView& own = view_.of(member.name);
+      if ((member.kind == Member::Kind::sidecar) != of_sidecars || !own.runs()) continue;
+      std::string folder = commons_.container_folder(own.latest->id);
+      stopping.spawn(stop(std::string(member.name), "", left,
+                          of_sidecars ? earlier : std::vector<std::string>()));
+      earlier.push_back(std::move(folder));
     }
-    co_await stopping.join();
   }
-  for (const Member& member : members | std::views::reverse) {
-    if (member.kind == Member::Kind::sidecar) co_await stop(std::string(member.name), "", left());
-  }
+  co_await stopping.join();
 }
 
 /// Nothing of it runs any more, and what it had of the machine is given back. Its logs stay, and

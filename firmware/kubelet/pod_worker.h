@@ -85,7 +85,10 @@ class PodWorker {
   void begin_probes(const std::string& container);
   void heed(const std::string& container, Probe which, bool good);
   Task<Duration> say_goodbye(const Run* run, Duration grace);
-  Task<void> stop(std::string container, std::string why, Duration grace);
+  Task<Result<>> await_ends(std::vector<std::string> folders, Duration timeout);
+  /// Between its hook and its signal, it waits for the containers whose folders are in `earlier`.
+  Task<void> stop(std::string container, std::string why, Duration grace,
+                  std::vector<std::string> earlier = {});
   Task<void> stop_all();
   Task<void> finish();
   Task<void> retire();

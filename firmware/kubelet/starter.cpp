@@ -198,8 +198,8 @@ Task<std::expected<EnsuredImage, Reason>> Starter::find_image(const Order* order
                        .policy = policy_of(policy),
                        .secrets = co_await pull_secrets(pod),
                        .pod_uid = std::string(kube::uid_of(*pod)),
-                       .pulling = [this, pod, image] {
-                         commons_.note(*pod, kube::EventType::normal, "Pulling",
+                       .pulling = [this, pod, image, container = order->container] {
+                         commons_.note(*pod, container, kube::EventType::normal, "Pulling",
                                        std::format("Pulling image \"{}\"", image));
                        }};
   if (const auto& last = order->view->of(order->container).latest)
@@ -211,34 +211,34 @@ Task<std::expected<EnsuredImage, Reason>> Starter::find_image(const Order* order
   if (!ensured) {
     const ImageProblem& problem = ensured.error();
     if (problem.reason == "ImagePullBackOff") {
-      commons_.note(*pod, kube::EventType::normal, "BackOff",
+      commons_.note(*pod, order->container, kube::EventType::normal, "BackOff",
                     std::format("Back-off pulling image \"{}\"", image));
     } else if (problem.reason == "ErrImagePull") {
-      commons_.note(*pod, kube::EventType::warning, "Failed",
+      commons_.note(*pod, order->container, kube::EventType::warning, "Failed",
                     std::format("Failed to pull image \"{}\": {}", image, problem.message));
     } else {
-      commons_.note(*pod, kube::EventType::warning,
+      commons_.note(*pod, order->container, kube::EventType::warning,
                     problem.reason == "ErrImageNeverPull" ? problem.reason : "InspectFailed",
                     problem.message);
     }
-    commons_.note(*pod, kube::EventType::warning, "Failed",
+    commons_.note(*pod, order->container, kube::EventType::warning, "Failed",
                   std::format("Error: {}", problem.reason));
     co_return std::unexpected(Reason{std::string(problem.reason), problem.message});
   }
   if (!ensured->registry_error.empty()) {
     commons_.note(
-        *pod, kube::EventType::warning, "RegistryUnreachable",
+        *pod, order->container, kube::EventType::warning, "RegistryUnreachable",
         std::format("Using the last known image for \"{}\": {}", image, ensured->registry_error));
   }
   if (!ensured->peer.empty()) {
-    commons_.note(*pod, kube::EventType::normal, "Copied",
+    commons_.note(*pod, order->container, kube::EventType::normal, "Copied",
                   std::format("Copied image \"{}\" from node {}", image, ensured->peer));
   }
   const auto milliseconds = [](Duration time) {
     return std::format("{:.3f}s", std::chrono::duration<double>(time).count());
   };
   commons_.note(
-      *pod, kube::EventType::normal, "Pulled",
+      *pod, order->container, kube::EventType::normal, "Pulled",
       ensured->pulled
           ? std::format(
                 "Successfully pulled image \"{}\" in {} ({} including waiting). Image size: "
@@ -519,7 +519,8 @@ Task<std::expected<Run, Reason>> Starter::start(Order order) {
   if (auto found = co_await find_volume_images(&order, &*member); !found)
     co_return std::unexpected(found.error());
   const auto warn = [&](std::string_view what) {
-    commons_.note(*order.pod, kube::EventType::warning, "Failed", std::format("Error: {}", what));
+    commons_.note(*order.pod, order.container, kube::EventType::warning, "Failed",
+                  std::format("Error: {}", what));
   };
   auto edits = co_await device_edits(order.pod, &*member);
   if (!edits) {
@@ -535,7 +536,7 @@ Task<std::expected<Run, Reason>> Starter::start(Order order) {
     commons_.images.suspect(image->image.id);  // its /etc/passwd may be damaged
     co_return std::unexpected(Reason{"CreateContainerConfigError", made.error().message});
   }
-  commons_.note(*order.pod, kube::EventType::normal, "Created",
+  commons_.note(*order.pod, order.container, kube::EventType::normal, "Created",
                 std::format("Created container: {}", order.container));
   began = commons_.world.clock.now();
   const auto runs = co_await run_container(
@@ -547,7 +548,7 @@ Task<std::expected<Run, Reason>> Starter::start(Order order) {
   commons_.metrics->runtime_operation("start_container", began, runs.has_value());
   made->run.started = commons_.world.clock.wall_now();
   if (runs) {
-    commons_.note(*order.pod, kube::EventType::normal, "Started",
+    commons_.note(*order.pod, order.container, kube::EventType::normal, "Started",
                   std::format("Started container {}", order.container));
   } else if (runs.error() != ErrorCode::cancelled) {  // else it counts as running, to be stopped
     warn(runs.error().message);

@@ -112,6 +112,7 @@ struct MachineFacts {
   bool one_group_tree = false;    // control groups of the second version
   std::uint64_t capabilities = ~std::uint64_t{0};  // that this program may give, by their numbers
   int out_of_memory_score_min = -1000;             // that this program may give to others
+  std::uint64_t open_files_max = 0;                // for a container; 0: unknown
   bool root_in_memory = false;
   bool has_apparmor = false;  // the runtime applies profiles; otherwise it ignores them
 };

@@ -22,7 +22,7 @@ EventRecorder::EventRecorder(Client& client, Logger logger, std::string componen
 
 void EventRecorder::record(const Resource& resource, const json::Value& about, EventType type,
                            std::string_view reason, std::string_view message,
-                           std::string_view component) {
+                           std::string_view component, std::string_view field_path) {
   if (component.empty()) component = component_;
   // Warnings have a budget of their own: many created pods must not hide the one that failed.
   if (!admit(uid_of(about), std::format("{}/{}", component, type == EventType::normal))) return;
@@ -38,6 +38,7 @@ void EventRecorder::record(const Resource& resource, const json::Value& about, E
   involved["uid"] = uid_of(about);
   involved["apiVersion"] = resource.api_version();
   if (!resource_version_of(about).empty()) involved["resourceVersion"] = resource_version_of(about);
+  if (!field_path.empty()) involved["fieldPath"] = field_path;
   json::Object source;
   source["component"] = component;
   if (!host_.empty()) source["host"] = host_;
@@ -56,7 +57,8 @@ void EventRecorder::record(const Resource& resource, const json::Value& about, E
   event["type"] = type == EventType::normal ? "Normal" : "Warning";
   event["reportingComponent"] = component;
   event["reportingInstance"] = host_;
-  std::string key = std::format("{}/{}/{}/{}", component, uid_of(about), name_of(about), reason);
+  std::string key =
+      std::format("{}/{}/{}/{}/{}", component, uid_of(about), name_of(about), field_path, reason);
   if (!queue_.try_push({std::move(event), std::move(key)})) {
     logger_.debug("event dropped", LogField("reason", reason));
   }

@@ -23,9 +23,11 @@ class EventRecorder {
   EventRecorder(Client& client, Logger logger, std::string component, std::string host = {});
 
   /// `about` needs kind and metadata; lists and watches may leave out kind, hence `resource`. Its
-  /// component may differ from the recorder's: several controllers share one recorder.
+  /// component may differ from the recorder's: several controllers share one recorder. `field_path`
+  /// names a part of the object: "spec.containers{web}".
   void record(const Resource& resource, const json::Value& about, EventType type,
-              std::string_view reason, std::string_view message, std::string_view component = {});
+              std::string_view reason, std::string_view message, std::string_view component = {},
+              std::string_view field_path = {});
 
   /// Sends what is recorded until its scope is cancelled.
   Task<void> run();

@@ -149,6 +149,10 @@ json::Object make_own_process(const BundleFacts& facts) {
   if (const json::Value* profile = security(facts.pod, facts.container, "appArmorProfile");
       profile != nullptr && json::get_string(*profile, "type") == "Localhost")
     process["apparmorProfile"] = json::get_string(*profile, "localhostProfile");
+  if (const std::uint64_t files = facts.machine.open_files_max; files > 0) {
+    process["rlimits"].emplace_array().push_back(
+        json::Object{{"type", "RLIMIT_NOFILE"}, {"soft", files}, {"hard", files}});
+  }
   process["oomScoreAdj"] =
       std::max(out_of_memory_score(facts.pod, facts.container, facts.machine.memory_bytes),
                facts.machine.out_of_memory_score_min);
@@ -227,8 +231,11 @@ json::Object make_linux(const BundleFacts& facts) {
   json::Object resources = make_resources(facts.pod, facts.container);
   // A container that has lost one of its processes for lack of memory ends, and is restarted.
   if (facts.machine.one_group_tree) resources["unified"].emplace_object()["memory.oom.group"] = "1";
-  resources["devices"] =
-      json::Array{json::Object{{"allow", is_privileged(facts.container)}, {"access", "rwm"}}};
+  // /dev/net/tun, as in runc. It is of no use without CAP_NET_ADMIN.
+  resources["devices"] = json::Array{
+      json::Object{{"allow", is_privileged(facts.container)}, {"access", "rwm"}},
+      json::Object{
+          {"allow", true}, {"type", "c"}, {"major", 10}, {"minor", 200}, {"access", "rwm"}}};
   out["resources"] = std::move(resources);
   json::Array devices;
   for (const os::DeviceFile& each : facts.devices) {
@@ -349,6 +356,13 @@ json::Value make_process(const json::Value& bundle, std::vector<std::string> com
   if (const json::Value* own = json::find(bundle, "process")) process = *own;
   process.as_object()["args"] = texts(command);
   process.as_object()["terminal"] = terminal;
+  if (!terminal) return process;
+  // As in containerd, also where the container has a TERM of its own.
+  json::Array& variables = json::ensure_array(process, {"env"});
+  const auto own = std::ranges::find_if(variables, [](const json::Value& line) {
+    return json::as_string(line).starts_with("TERM=");
+  });
+  (own == variables.end() ? variables.emplace_back(nullptr) : *own) = "TERM=xterm";
   return process;
 }
 

@@ -144,6 +144,16 @@ os::GroupLimits pod_limits(const json::Value& pod, const Options& options,
   return limits;
 }
 
+std::uint64_t burstable_shares(std::span<const kube::ObjectPtr> pods) {
+  std::int64_t milli = 0;
+  for (const kube::ObjectPtr& pod : pods) {
+    if (json::get_string(*pod, "status", "qosClass") == "Burstable")
+      milli +=
+          cpu_milli(kube::pod_amounts_with_overhead(*json::find(*pod, "spec"), "requests")["cpu"]);
+  }
+  return static_cast<std::uint64_t>(std::clamp(milli * 1024 / 1000, shares_min, shares_max));
+}
+
 bool is_critical_pod(const json::Value& pod) {
   return json::get_int(pod, "spec", "priority") >= critical_priority;
 }

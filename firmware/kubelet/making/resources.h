@@ -1,6 +1,9 @@
 #pragma once
 // A container's share of the machine, in the units of control groups. Pure.
 
+#include <span>
+
+#include "firmware/kube/client/store.h"
 #include "firmware/kubelet/options.h"
 #include "platform/json/json.h"
 #include "platform/os/pod_ground.h"
@@ -15,6 +18,8 @@ json::Value pod_resources(const json::Value& pod);
 /// What a pod's containers may take together.
 os::GroupLimits pod_limits(const json::Value& pod, const Options& options,
                            const os::MachineFacts& machine);
+/// The CPU weight of the group of Burstable pods, which stands beside each Guaranteed pod.
+std::uint64_t burstable_shares(std::span<const kube::ObjectPtr> pods);
 /// All pods of the machine: what runs beside them comes first.
 os::GroupLimits all_pods_limits(const Options& options, const os::MachineFacts& machine);
 /// Memory that no pod may count on.

@@ -30,7 +30,7 @@ Task<void> PodWorker::begun(std::string container) {
                                    view_.ips.empty() ? "" : view_.ips.front(), true};
     const auto done = co_await checker_.check(hook, &checked, hook_patience);
     if (!done && done.error() != ErrorCode::cancelled) {
-      commons_.note(*pod, kube::EventType::warning, "FailedPostStartHook",
+      commons_.note(*pod, container, kube::EventType::warning, "FailedPostStartHook",
                     std::format("PostStartHook failed: {}", done.error().message));
       own.unhealthy = {"PostStartHookError", "FailedPostStartHook"};
       woken_.notify();
@@ -70,7 +70,7 @@ Task<void> PodWorker::probe(std::string container, std::string id, Probe which) 
   const CheckedContainer checked{
       member->spec, commons_.container_folder(id), view_.ips.empty() ? "" : view_.ips.front(),
       false, [&](std::string_view warning) {
-        commons_.note(*pod, kube::EventType::warning, "ProbeWarning",
+        commons_.note(*pod, container, kube::EventType::warning, "ProbeWarning",
                       std::format("{} probe warning: {}", name, warning));
       }};
   ProbeCount count(times);
@@ -94,7 +94,7 @@ Task<void> PodWorker::probe(std::string container, std::string id, Probe which) 
     if ((!good && good.error() == ErrorCode::cancelled) || !lives()) co_return;
     ++view_.containers[container].probes[{name, good.has_value()}];
     if (!good && !is_early) {
-      commons_.note(*pod, kube::EventType::warning, "Unhealthy",
+      commons_.note(*pod, container, kube::EventType::warning, "Unhealthy",
                     std::format("{} probe failed: {}", name, good.error().message));
     }
     if (const auto sum = count.add(good.has_value())) {

@@ -39,6 +39,20 @@ void OperationMetrics::runtime_operation(std::string type, MonotonicTime began, 
       .add(succeeded ? 0 : 1);
 }
 
+void OperationMetrics::container_terminated(std::string type, int exit_code, std::string reason) {
+  registry_
+      .counter("kubelet_terminated_containers_total", "Containers that have ended.",
+               {{"container_type", std::move(type)},
+                {"exit_code", std::to_string(exit_code)},
+                {"reason", std::move(reason)}})
+      .add();
+}
+
+void OperationMetrics::user_namespace_sandbox_created(bool succeeded) {
+  user_namespace_pods_.add();
+  user_namespace_errors_.add(succeeded ? 0 : 1);
+}
+
 void OperationMetrics::volume_mounted(std::string plugin, MonotonicTime began, bool succeeded) {
   observe("storage_operation_duration_seconds", "Time of setting up a volume.",
           {{"operation_name", "volume_mount"},

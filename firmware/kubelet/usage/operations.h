@@ -17,6 +17,10 @@ class OperationMetrics {
   void pod_synced(std::string type, MonotonicTime began);
   /// `type`: "run_podsandbox", "pull_image", "create_container", "start_container", ...
   void runtime_operation(std::string type, MonotonicTime began, bool succeeded);
+  /// `type`: "container", "init_container" or "ephemeral_container".
+  void container_terminated(std::string type, int exit_code, std::string reason);
+  /// Of a pod with a user namespace.
+  void user_namespace_sandbox_created(bool succeeded);
   /// `plugin`: "kubernetes.io/nfs"
   void volume_mounted(std::string plugin, MonotonicTime began, bool succeeded);
 
@@ -28,6 +32,11 @@ class OperationMetrics {
 
   os::Clock& clock_;
   metrics::Registry registry_;
+  metrics::Counter& user_namespace_pods_ = registry_.counter(
+      "kubelet_started_user_namespaced_pods_total", "Starts of pods with a user namespace.");
+  metrics::Counter& user_namespace_errors_ =
+      registry_.counter("kubelet_started_user_namespaced_pods_errors_total",
+                        "Failed starts of pods with a user namespace.");
 };
 
 }  // namespace tripod::kubelet

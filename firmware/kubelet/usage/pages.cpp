@@ -1,9 +1,12 @@
 #include "firmware/kubelet/usage/pages.h"
 
 #include <format>
+#include <map>
 
 #include "firmware/kube/object.h"
 #include "firmware/kubelet/doors/usage.h"
+#include "firmware/kubelet/making/resources.h"
+#include "firmware/kubelet/pods/steps.h"
 #include "platform/base/metrics.h"
 
 namespace tripod::kubelet {
@@ -143,6 +146,54 @@ std::string pressure_metrics(const LabelledGroups& groups) {
   return page;
 }
 
+/// What is set for pods and containers rather than measured.
+std::string spec_metrics(const NodeSample& node) {
+  std::map<std::string_view, std::string> samples;  // by series
+  const auto add = [&](std::string_view name, const std::string& labels, auto value) {
+    samples[name] += std::format("container_{}{{{}}} {}\n", name, labels, value);
+  };
+  const auto seconds = [](WallTime time) {
+    return std::chrono::floor<std::chrono::seconds>(time).time_since_epoch().count();
+  };
+  const auto add_group = [&](const std::string& labels, auto shares, auto quota_us,
+                             WallTime start) {
+    add("last_seen", labels, seconds(node.at));
+    add("start_time_seconds", labels, seconds(start));
+    add("spec_cpu_shares", labels, shares);
+    add("spec_cpu_period", labels, os::GroupLimits::cpu_period_us);
+    if (quota_us > 0) add("spec_cpu_quota", labels, quota_us);
+  };
+  for (const PodSample& pod : node.pods) {
+    const os::GroupLimits limits = pod_limits(*pod.pod, {}, node.machine);
+    add_group(group_labels(pod.group, &pod, nullptr), limits.cpu_shares, limits.cpu_quota_us,
+              kube::time_at(*pod.pod, {"status", "startTime"}).value_or(node.at));
+    const std::vector<Member> members = members_of(*pod.pod);
+    for (const ContainerSample& one : pod.containers) {
+      const Member* member = find_member(members, one.name);
+      if (one.id.empty() || member == nullptr) continue;
+      const json::Value resources = make_resources(*pod.pod, member->spec);
+      add_group(group_labels(one.group, &pod, &one),
+                json::get_int(resources, "cpu", "shares").value_or(0),
+                json::get_int(resources, "cpu", "quota").value_or(0), one.started);
+    }
+  }
+  // As with containerd, only the machine has these: a container's would cost a visit of its files.
+  const std::string machine = group_labels("/", nullptr, nullptr);
+  add("fs_usage_bytes", machine, node.disk.used_bytes);
+  add("fs_limit_bytes", machine, node.disk.total_bytes);
+  std::string page;
+  for (const auto& [name, help] :
+       {std::pair("last_seen", "When the container was last seen"),
+        std::pair("start_time_seconds", "When the container started"),
+        std::pair("spec_cpu_shares", "CPU weight; 1024 for each requested processor"),
+        std::pair("spec_cpu_period", "Period of the CPU quota in microseconds"),
+        std::pair("spec_cpu_quota", "CPU time of each period in microseconds"),
+        std::pair("fs_usage_bytes", "Bytes in use on the disk of pods"),
+        std::pair("fs_limit_bytes", "Size of the disk of pods")})
+    page += series_head("container_", name, help) + samples[name];
+  return page;
+}
+
 /// A claim that several pods use has one series.
 std::string claim_metrics(const NodeSample& node) {
   metrics::Registry registry;
@@ -192,7 +243,7 @@ std::string container_metrics(const NodeSample& node) {
     for (const ContainerSample& one : pod.containers)
       if (!one.id.empty()) groups.emplace_back(group_labels(one.group, &pod, &one), &one.use);
   }
-  std::string page = pressure_metrics(groups);
+  std::string page = pressure_metrics(groups) + spec_metrics(node);
   for (const GroupSeries& series : group_series) {
     page += series_head("container_", series.name, series.help);
     for (const auto& [labels, use] : groups) {

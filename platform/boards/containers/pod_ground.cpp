@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
@@ -359,6 +360,10 @@ os::MachineFacts PodGround::machine() {
   };
   facts.threads_max =
       std::min(setting("/proc/sys/kernel/threads-max"), setting("/proc/sys/kernel/pid_max"));
+  // Some programs close every possible descriptor, so a billion would stall them.
+  constexpr rlim_t open_files_max = 1 << 20;
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0)
+    facts.open_files_max = std::min(files.rlim_max, open_files_max);
   facts.one_group_tree = is_second_version();
   facts.has_apparmor =
       ::access("/sys/kernel/security/apparmor", F_OK) == 0 &&

@@ -74,15 +74,19 @@ Result<> let_forward(bool v6) {
   return switch_on("ipv6/conf/all/forwarding");
 }
 
-/// The kernel's default follows the memory: 8,192 on a small board, and then new connections of the
-/// board itself are dropped. This is what kube-proxy asks for at least.
-void make_room_for_connections() {
-  constexpr unsigned connections_min = 131'072;
-  const std::string file = "/proc/sys/net/netfilter/nf_conntrack_max";
-  const auto now = to_number<unsigned>(trim(read_text(file).value_or("")));
-  // Only the first network namespace may set it.
-  if (now && *now != 0 && *now < connections_min)
-    std::ignore = write_text(file, std::to_string(connections_min));
+/// Raises the kernel's limits to those of kube-proxy.
+void tune_connection_tracking() {
+  constexpr std::pair<std::string_view, unsigned> minimums[] = {
+      // The default follows the memory: 8,192 on a small board, and then new connections of the
+      // board itself are dropped. Only the first network namespace may set it.
+      {"max", 131'072},
+      // By default, an answer that comes a minute after the client has closed its side is lost.
+      {"tcp_timeout_close_wait", 3600}};
+  for (const auto& [name, minimum] : minimums) {
+    const std::string file = std::format("/proc/sys/net/netfilter/nf_conntrack_{}", name);
+    const auto now = to_number<unsigned>(trim(read_text(file).value_or("")));
+    if (now && *now != 0 && *now < minimum) std::ignore = write_text(file, std::to_string(minimum));
+  }
 }
 
 /// These and no others: a Node that registers anew may get another range.
@@ -243,7 +247,7 @@ Result<int> PodLinks::set_tunnel(RouteSocket& kernel, const os::PodRouting& rout
 
 Result<> PodLinks::set_routing(const os::PodRouting& routing) {
   const auto kernel = TRY(RouteSocket::open());
-  make_room_for_connections();
+  tune_connection_tracking();
   const int bridge = TRY(set_gateways(*kernel, routing));
   const Result<int> tunnel = set_tunnel(*kernel, routing);
   Result<> first = tunnel.transform([](int) {});

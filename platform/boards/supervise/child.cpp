@@ -18,7 +18,7 @@ namespace {
 
 constexpr const char* group_folder = "/sys/fs/cgroup/server";
 constexpr rlim_t open_files_max = 16'384;
-constexpr rlim_t open_files_ceiling = 524'288;  // to which containers may raise it; systemd's
+constexpr rlim_t open_files_ceiling = 1'048'576;  // what containers get, as in k3s
 constexpr int exit_failure = 1;
 constexpr int exit_not_started = 127;
 
