@@ -6,12 +6,12 @@
 #include "firmware/kubelet/making/bundle.h"
 #include "firmware/kubelet/probing/backup_pause.h"
 #include "firmware/kubelet/probing/count.h"
+#include "firmware/kubelet/probing/http_get.h"
 #include "platform/async/sync.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/http/network_transport.h"
 #include "platform/json/items.h"
-#include "platform/tls/stream.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -19,8 +19,6 @@ namespace {
 constexpr std::size_t said_bytes_max = 1024;
 constexpr std::size_t body_bytes_max = 1024 * 1024;
 constexpr std::size_t bundle_bytes_max = 1024 * 1024;
-constexpr std::size_t headers_max = 256;
-constexpr int redirects_max = 10;
 
 /// Collects what a command says.
 class Listening final : public os::ProgramObserver {
@@ -34,12 +32,6 @@ class Listening final : public os::ProgramObserver {
   std::string said;
   async::Oneshot<int> ended;
 };
-
-void set_target(http::RequestHead& head, std::string_view target) {
-  const std::size_t mark = std::min(target.find('?'), target.size());
-  head.path = std::format("{}{}", target.starts_with('/') ? "" : "/", target.substr(0, mark));
-  head.query = target.substr(std::min(mark + 1, target.size()));
-}
 
 /// A probe's command may refer to the variables that have a plain value in the container's spec.
 Result<std::vector<std::string>> exec_command(const json::Value& action,
@@ -59,6 +51,11 @@ Result<std::vector<std::string>> exec_command(const json::Value& action,
     if (bytes > words_bytes_max) return fail(ErrorCode::too_large, "argument list too long");
   }
   return command;
+}
+
+Result<> unknown_port(Checker::Attempt* attempt) {
+  attempt->is_inconclusive = true;
+  return fail(ErrorCode::invalid, "the container has no port of that name");
 }
 
 /// grpc.health.v1.HealthCheckRequest, with gRPC's head.
@@ -105,15 +102,17 @@ std::uint16_t port_of(const json::Value& port, const json::Value& container) {
 }
 
 Task<Result<>> Checker::check(const json::Value* action, const CheckedContainer* container,
-                              Duration timeout) {
+                              Duration timeout, Attempt* attempt) {
   const std::string id = container->folder.substr(container->folder.rfind('/') + 1);
   // A probe may depend on another container, such as a database. A hook may have effects, so it is
   // repeated only for its own container.
   const std::string cause = container->is_hook ? id : "";
   while (true) {
     const std::uint64_t mark = CO_TRY(co_await wait_until_thawed(&commons_, id));
-    const Result<> result =
-        co_await async::with_timeout(commons_.world.clock, timeout, check_now(action, container));
+    Attempt own;
+    const Result<> result = co_await async::with_timeout(commons_.world.clock, timeout,
+                                                         check_now(action, container, &own));
+    if (attempt != nullptr) *attempt = own;
     if (result || result.error() == ErrorCode::cancelled ||
         !was_frozen_since(commons_, cause, mark))
       co_return result;
@@ -121,9 +120,11 @@ Task<Result<>> Checker::check(const json::Value* action, const CheckedContainer*
   }
 }
 
-Task<Result<>> Checker::check_now(const json::Value* action, const CheckedContainer* container) {
+Task<Result<>> Checker::check_now(const json::Value* action, const CheckedContainer* container,
+                                  Attempt* attempt) {
   if (json::find(*action, "exec") != nullptr) co_return co_await run(action, container);
-  if (json::find(*action, "httpGet") != nullptr) co_return co_await ask_web(action, container);
+  if (json::find(*action, "httpGet") != nullptr)
+    co_return co_await ask_web(action, container, attempt);
   if (json::find(*action, "grpc") != nullptr) co_return co_await ask_health(action, container);
   if (const auto seconds = json::get_int(*action, "sleep", "seconds"))
     co_return co_await async::sleep_for(commons_.world.clock, kube::saturating_seconds(*seconds));
@@ -131,7 +132,9 @@ Task<Result<>> Checker::check_now(const json::Value* action, const CheckedContai
   if (port == nullptr) co_return fail(ErrorCode::unsupported, "no action that this node knows");
   std::string host(json::get_string(*action, "tcpSocket", "host"));
   if (host.empty()) host = container->ip;
-  CO_TRY(co_await async::connect(commons_.world.network, {host, port_of(*port, container->spec)}));
+  const std::uint16_t number = port_of(*port, container->spec);
+  if (number == 0) co_return unknown_port(attempt);
+  CO_TRY(co_await connect_to_host(commons_.world, std::move(host), number));
   co_return Result<>{};
 }
 
@@ -157,67 +160,30 @@ Task<Result<>> Checker::run(const json::Value* action, const CheckedContainer* c
   co_return Result<>{};
 }
 
-Task<Result<>> Checker::ask_web(const json::Value* action, const CheckedContainer* container) {
+Task<Result<>> Checker::ask_web(const json::Value* action, const CheckedContainer* container,
+                                Attempt* attempt) {
   const json::Value& get = *json::find(*action, "httpGet");
   const json::Value* port = json::find(get, "port");
-  std::string host(json::get_string(get, "host"));
-  if (host.empty()) host = container->ip;
-  const os::World world = commons_.world;
-  http::NetworkOptions way{
-      .host = host, .port = port == nullptr ? std::uint16_t{0} : port_of(*port, container->spec)};
-  way.authority = os::Address{host, way.port}.to_string();  // the kubelet names port 80, too
-  if (json::get_string(get, "scheme") == "HTTPS") {
-    auto anybody = CO_TRY(tls::Context::open(
-        tls::Context::Side::client, {.peers = tls::PeerCertificates::none, .alpn = {"http/1.1"}},
-        world.entropy));
-    way.tls = [world, anybody, host](std::unique_ptr<os::Stream> lower) {
-      return tls::connect(world, anybody, std::move(lower), host);
-    };
+  const std::uint16_t number = port == nullptr ? std::uint16_t{0} : port_of(*port, container->spec);
+  if (number == 0) co_return unknown_port(attempt);
+  const std::string_view host = json::get_string(get, "host");
+  HttpGetResponse response;
+  const Result<> received = co_await http_get(
+      commons_.world,
+      probe_url(host.empty() ? container->ip : std::string(host), number,
+                json::get_string(get, "scheme") == "HTTPS", json::get_string(get, "path")),
+      &get, container->is_hook ? "kube-lifecycle/1.36" : "kube-probe/1.36", &response);
+  if (container->is_hook && response.status != 0) co_return Result<>{};
+  attempt->is_inconclusive = !received && response.status != 0;
+  CO_TRY(received);
+  if (response.status < 200 || response.status >= 400) {
+    co_return fail(ErrorCode::invalid,
+                   std::format("HTTP probe failed with statuscode: {}", response.status));
   }
-  http::RequestHead head{.method = "GET",
-                         .headers = {{"user-agent", "kube-probe/1.36"}, {"accept", "*/*"}}};
-  set_target(head, json::get_string(get, "path"));
-  const json::Array* fields = json::get_array(get, "httpHeaders");
-  if (fields != nullptr && fields->size() > headers_max) {
-    co_return fail(ErrorCode::too_large, std::format("more than {} httpHeaders", headers_max));
-  }
-  for (std::size_t i = 0; fields != nullptr && i < fields->size(); ++i) {
-    const std::string name = lower(json::get_string((*fields)[i], "name"));
-    const std::string value(json::get_string((*fields)[i], "value"));
-    if (name == "host") head.authority = value;
-    if (name != "host") head.headers.set(name, value);
-  }
-  const std::string origin = std::format("{}://{}/", way.tls ? "https" : "http", way.authority);
-  http::NetworkTransport transport(world.executor, world.clock, world.network, std::move(way));
-  auto done = co_await follow(&transport, std::move(head), origin, container);
-  co_await transport.drain();
-  co_return done;
-}
-
-/// Where the same server sends it; to others it does not go, and takes that for a good answer.
-Task<Result<>> Checker::follow(http::Transport* server, http::RequestHead head, std::string origin,
-                               const CheckedContainer* container) {
-  for (int redirects = 0; redirects <= redirects_max; ++redirects) {
-    auto answer = co_await http::fetch(*server, head, {}, body_bytes_max);
-    if (!answer && answer.error() == ErrorCode::too_large) co_return Result<>{};
-    if (!answer) co_return std::unexpected(answer.error());
-    const int status = answer->head.status;
-    if (!container->is_hook && (status < 200 || status >= 400)) {
-      co_return fail(ErrorCode::invalid,
-                     std::format("HTTP probe failed with statuscode: {}", status));
-    }
-    if (status / 100 != 3) co_return Result<>{};
-    std::string_view next = answer->head.headers.get("location");
-    if (next.starts_with(origin)) next.remove_prefix(origin.size() - 1);
-    if (!next.starts_with('/') || next.starts_with("//")) {
-      if (container->on_warning)
-        container->on_warning("Probe terminated redirects, Response body: " +
-                              to_utf8(answer->body.substr(0, said_bytes_max)));
-      co_return Result<>{};
-    }
-    set_target(head, next);
-  }
-  co_return fail(ErrorCode::invalid, std::format("stopped after {} redirects", redirects_max));
+  if (response.status >= 300 && container->on_warning)
+    container->on_warning("Probe terminated redirects, Response body: " +
+                          to_utf8(response.body.substr(0, said_bytes_max)));
+  co_return Result<>{};
 }
 
 Task<Result<>> Checker::ask_health(const json::Value* action, const CheckedContainer* container) {

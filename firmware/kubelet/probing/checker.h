@@ -19,18 +19,23 @@ class Checker {
   /// `commons` outlives it.
   explicit Checker(Commons& commons) : commons_(commons) {}
 
+  struct Attempt {
+    /// The failure says nothing of the container's health, and the probe's state stays.
+    bool is_inconclusive = false;
+  };
+
   /// `action` has one of exec, httpGet, tcpSocket, grpc and sleep. Fails with what went wrong, for
   /// an event; `timeout` when it took too long. What fails during a backup's pause is repeated
   /// after it.
   Task<Result<>> check(const json::Value* action, const CheckedContainer* container,
-                       Duration timeout);
+                       Duration timeout, Attempt* attempt = nullptr);
 
  private:
-  Task<Result<>> check_now(const json::Value* action, const CheckedContainer* container);
+  Task<Result<>> check_now(const json::Value* action, const CheckedContainer* container,
+                           Attempt* attempt);
   Task<Result<>> run(const json::Value* action, const CheckedContainer* container);
-  Task<Result<>> ask_web(const json::Value* action, const CheckedContainer* container);
-  Task<Result<>> follow(http::Transport* server, http::RequestHead head, std::string origin,
-                        const CheckedContainer* container);
+  Task<Result<>> ask_web(const json::Value* action, const CheckedContainer* container,
+                         Attempt* attempt);
   Task<Result<>> ask_health(const json::Value* action, const CheckedContainer* container);
 
   Commons& commons_;

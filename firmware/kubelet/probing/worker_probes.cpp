@@ -90,14 +90,18 @@ Task<void> PodWorker::probe(std::string container, std::string id, Probe which) 
       if (!co_await async::sleep_for(clock, std::chrono::seconds(1))) co_return;
       continue;
     }
-    const auto good = co_await checker_.check(&wanted, &checked, times.timeout);
+    Checker::Attempt attempt;
+    const auto good = co_await checker_.check(&wanted, &checked, times.timeout, &attempt);
     if ((!good && good.error() == ErrorCode::cancelled) || !lives()) co_return;
     ++view_.containers[container].probes[{name, good.has_value()}];
     if (!good && !is_early) {
-      commons_.note(*pod, container, kube::EventType::warning, "Unhealthy",
-                    std::format("{} probe failed: {}", name, good.error().message));
+      commons_.note(
+          *pod, container, kube::EventType::warning, "Unhealthy",
+          std::format("{} probe {}: {}", name,
+                      attempt.is_inconclusive ? "errored and resulted in unknown state" : "failed",
+                      good.error().message));
     }
-    if (const auto sum = count.add(good.has_value())) {
+    if (const auto sum = attempt.is_inconclusive ? std::nullopt : count.add(good.has_value())) {
       heed(container, which, *sum);
       if (which == Probe::startup || (which == Probe::liveness && !*sum)) co_return;
     }
