@@ -179,6 +179,8 @@ constexpr Check check_table[] = {
      Delay::normal, "cannot answer for the name of an application"},
     {CheckId::monitor_not_running, "MonitorNotRunning", Severity::warning, Needs::board,
      Delay::normal, "cannot check the cluster's health or send alerts"},
+    {CheckId::mount_not_answering, "MountNotAnswering", Severity::warning, Needs::ready_board,
+     Delay::normal, "has a pod whose files do not answer"},
     {CheckId::no_time_server, "NoTimeServer", Severity::warning, Needs::board, Delay::day,
      "reaches no time server"},
     {CheckId::no_watchdog, "NoWatchdog", Severity::warning, Needs::board, Delay::normal,

@@ -101,6 +101,7 @@ enum class CheckId : std::uint8_t {
   local_name_conflict,
   local_name_not_served,
   monitor_not_running,
+  mount_not_answering,
   no_time_server,
   no_watchdog,
   object_quarantined,

@@ -16,6 +16,7 @@
 #include "firmware/kubelet/sandbox/pause.h"
 #include "firmware/kubelet/static/manifest.h"
 #include "firmware/kubelet/volumes/local_jobs.h"
+#include "firmware/kubelet/volumes/mount_monitor.h"
 #include "firmware/protocol/faults.h"
 #include "platform/async/child_scope.h"
 #include "platform/json/items.h"
@@ -579,6 +580,20 @@ Task<void> Kubelet::follow_static_pods() {
   }
 }
 
+Task<void> Kubelet::monitor_mounts() {
+  const auto all_pods = [this] {
+    std::vector<kube::ObjectPtr> pods;
+    for (const auto& [uid, entry] : workers_) pods.push_back(entry->worker.object());
+    for (const auto& [uid, restored] : restored_) pods.push_back(restored.pod);
+    return pods;
+  };
+  MountMonitor monitor(commons_, all_pods, [this](std::string stall) {
+    facts_.stall = std::move(stall);
+    reporter_.hurry();
+  });
+  co_await monitor.run();
+}
+
 Task<void> Kubelet::look_at_images() {
   MonotonicTime collect_at = world_.clock.now();
   for (Duration pause = first_image_look; co_await async::sleep_for(world_.clock, pause);
@@ -634,6 +649,7 @@ Task<void> Kubelet::run() {
     log_.set_fault(protocol::faults::kubelet, started.error().message, "the image store");
   }
   scope.spawn(scrub_images());
+  scope.spawn(monitor_mounts());
   if (!co_await restore_and_report()) {
     co_await scope.join();
     living_ = nullptr;

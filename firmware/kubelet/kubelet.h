@@ -81,6 +81,7 @@ class Kubelet {
   Task<void> watch();
   /// What is left of pods that are gone, once all pods are known.
   Task<void> sweep();
+  Task<void> monitor_mounts();
   Task<void> look_at_images();
   Task<void> scrub_images();
   Task<void> poll_plugins();

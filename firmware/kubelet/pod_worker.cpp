@@ -614,6 +614,9 @@ Task<void> PodWorker::finish() {
   if (!co_await remove_pause(&commons_, uid)) co_return try_again(failure_pause);
   auto released = co_await unmount_volumes(&commons_, uid);
   if (released) released = co_await release_from_plugins(&commons_, uid);
+  // With what its containers have mounted there.
+  if (released)
+    released = co_await remove_with_mounts(&commons_, commons_.disk_folder(uid) + "/volumes");
   if (scope.cancelled()) co_return;
   if (!released) {
     commons_.note(*pod_, kube::EventType::warning, "FailedUnMount", released.error().message);
@@ -630,7 +633,7 @@ Task<void> PodWorker::finish() {
       os::PodGround& ground = commons_.ground;
       TRY(ground.remove_place(place));
       for (const char* part : {"/parts", "/volumes"}) TRY(ground.remove_tree(place + part));
-      for (const char* part : {"/containers", "/volumes"}) TRY(ground.remove_tree(disk + part));
+      TRY(ground.remove_tree(disk + "/containers"));
       return ground.remove_group(group);
     });
   if (!done) {

@@ -100,7 +100,9 @@ Task<Result<>> release_from_plugins(Commons* commons, std::string uid) {
 
 /// The folder on the disk goes last: it leads to the rest.
 Task<Result<>> sweep_pod(Commons* commons, std::string uid) {
-  const Result<> unmounted = co_await unmount_volumes(commons, uid);
+  Result<> unmounted = co_await unmount_volumes(commons, uid);
+  if (unmounted)
+    unmounted = co_await remove_with_mounts(commons, commons->disk_folder(uid) + "/volumes");
   if (!unmounted && unmounted.error() == ErrorCode::cancelled)
     co_return unmounted;  // the next server goes on
   Result<> logs_removed;

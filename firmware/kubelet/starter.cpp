@@ -13,6 +13,7 @@
 #include "firmware/kubelet/sandbox/pause.h"
 #include "firmware/kubelet/sandbox/users.h"
 #include "firmware/kubelet/volumes/jobs.h"
+#include "firmware/kubelet/volumes/own_folder.h"
 #include "platform/json/items.h"
 
 namespace tripod::kubelet {
@@ -55,7 +56,7 @@ Result<Bytes> read_user_file(os::PodGround& ground, const std::string& root,
   return std::move(text).value_or("");
 }
 
-/// On the lane. They must be in an emptyDir, which cannot hang.
+/// On the lane. They must be in an emptyDir.
 Result<EnvFiles> read_env_files(os::PodGround& ground, const PodVolumes& volumes,
                                 const json::Value& pod, const json::Value& container) {
   constexpr std::size_t bytes_max = 64 * 1024;  // of all together
@@ -68,9 +69,13 @@ Result<EnvFiles> read_env_files(os::PodGround& ground, const PodVolumes& volumes
     const auto is_it = [&](const json::Value& each) {
       return json::get_string(each, "name") == volume && json::find(each, "emptyDir") != nullptr;
     };
-    if (std::ranges::none_of(json::items_of(pod, "spec", "volumes"), is_it))
+    const auto all = json::items_of(pod, "spec", "volumes");
+    const auto source = std::ranges::find_if(all, is_it);
+    if (source == all.end())
       return fail(ErrorCode::invalid, std::format("fileKeyRef: {} is no emptyDir volume", volume));
-    auto text = ground.read_inside(volumes.path_of(volume), path, bytes_max + 1);
+    const bool is_in_memory = json::get_string(*source, "emptyDir", "medium") == "Memory";
+    const os::BareFolder own = TRY(open_empty_dir(ground, volumes.path_of(volume), is_in_memory));
+    auto text = ground.read_inside(own.path, path, bytes_max + 1);
     if (!text && text.error() == ErrorCode::not_found) continue;
     if (!text) return std::unexpected(text.error());
     if ((bytes += text->size()) > bytes_max)

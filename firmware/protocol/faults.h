@@ -27,6 +27,7 @@ inline constexpr FaultId oidc_issuer{"IssuerUnusable"};
 inline constexpr FaultId plugin{"PluginNotRegistered"};
 inline constexpr FaultId pod_network{"PodNetworkFails"};
 inline constexpr FaultId quarantine{"ObjectQuarantined"};
+inline constexpr FaultId stalled_mount{"MountNotAnswering"};
 inline constexpr FaultId static_pod{"StaticPodInvalid"};
 inline constexpr FaultId time_server{"NoTimeServer"};
 inline constexpr FaultId undecodable_object{"ObjectsUndecodable"};

@@ -1,9 +1,10 @@
 #pragma once
 // What the machine gives to the containers of one pod together: a place in the network, memory as a
 // disk, files, a share of the machine. Calls block; they are for a lane. Calls that enter a
-// volume may block for ever: they are for volume_helper.h.
+// volume may block for ever: they are for volume_helper.h, or need without_mounts().
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -167,6 +168,19 @@ struct DeviceFile {
   FileOwner owner = {};
 };
 
+/// A mount whose files come from a server or a program (NFS, SMB, FUSE), which may not answer.
+struct RemoteMount {
+  std::string point;
+  std::string type;    // "nfs4", "fuse.rclone"
+  std::string device;  // "0:52"; all mounts of one file system have the same
+};
+
+/// A folder as it is without the mounts below it, also those that come later.
+struct BareFolder {
+  std::string path;                        // valid while this value lives
+  std::shared_ptr<const void> mount = {};  // what keeps it valid
+};
+
 class PodGround {
  public:
   virtual ~PodGround() = default;
@@ -209,6 +223,11 @@ class PodGround {
   virtual Result<> mount(const FileSystem& what, const std::string& point) = 0;
   /// Their points, from the kernel's table: no file system is asked.
   virtual std::vector<std::string> mounts_below(const std::string& folder) = 0;
+  /// From the kernel's table, too. It does not block, so the loop may call it.
+  virtual std::vector<RemoteMount> remote_mounts() = 0;
+  /// For the lane's work on folders that a pod can mount over. Fails with `unavailable` if `folder`
+  /// itself is the point of a remote mount.
+  virtual Result<BareFolder> without_mounts(const std::string& folder) = 0;
   /// Makes a file or a folder seen at `point`, which is made. `users`: a user namespace's file,
   /// whose user 0 then owns what is user 0's, and so on; empty: owners are what they are.
   virtual Result<> bind(const std::string& source, const std::string& point,

@@ -32,6 +32,7 @@ Result<std::string> perform(PodGround& ground, const VolumeJob& job) {
       break;
     case Verb::persist_host_path:
       return TRY(ground.persist_host_path(job.path, job.source, job.detail)) ? "" : "memory";
+    case Verb::folder_use: return std::to_string(ground.folder_use(job.path).bytes);
     case Verb::disk: {
       const DiskFacts disk = ground.disk(job.path);
       return std::format("{} {} {} {} {}", disk.total_bytes, disk.free_bytes, disk.used_bytes,
@@ -57,7 +58,7 @@ std::optional<VolumeJob> from_arguments(std::span<const std::string> arguments) 
   if (arguments.size() < fixed_arguments) return std::nullopt;
   const auto number = [&](std::size_t at) { return to_number<std::uint32_t>(arguments[at]); };
   const auto verb = number(0), mode = number(1), user = number(2), group = number(3);
-  if (!verb || !mode || !user || !group || *verb > std::to_underlying(Verb::clone_volume))
+  if (!verb || !mode || !user || !group || *verb > std::to_underlying(Verb::folder_use))
     return std::nullopt;
   const auto options = arguments.subspan(fixed_arguments);
   return VolumeJob{.verb = static_cast<Verb>(*verb),

@@ -31,6 +31,7 @@ struct VolumeJob {
     persist_host_path,  // path; source: the store; detail: the kind. Says "memory" for false
     disk,               // path. Says bytes in all, free and used, and inodes in all and free
     clone_volume,       // source, to path
+    folder_use,         // path. Says the bytes
   };
 
   Verb verb = Verb::kind_of;
@@ -55,7 +56,8 @@ class VolumeHelper {
 
   virtual ~VolumeHelper() = default;
   /// Calls back with the result of perform(). Destroying the operation kills the job and does not
-  /// wait for it; the job may have taken effect.
+  /// wait for it; the job may have taken effect. While the kernel holds a killed job, an equal one
+  /// waits for its end, so that processes do not pile up.
   [[nodiscard]] virtual std::unique_ptr<Operation> run(VolumeJob job, Done done) = 0;
 };
 

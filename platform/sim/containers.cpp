@@ -111,6 +111,13 @@ Result<> SimPodGround::mount(const os::FileSystem& what, const std::string& poin
   return {};
 }
 
+std::vector<os::RemoteMount> SimPodGround::remote_mounts() {
+  std::vector<os::RemoteMount> found;
+  for (const auto& [point, what] : machine_.mounts)
+    if (what.type == "nfs") found.push_back({point, what.type, what.source});
+  return found;
+}
+
 std::vector<std::string> SimPodGround::mounts_below(const std::string& folder) {
   std::vector<std::string> points;
   for (const auto& [point, what] : machine_.mounts)

@@ -137,6 +137,12 @@ class SimPodGround final : public os::PodGround {
   }
   Result<> mount(const os::FileSystem& what, const std::string& point) override;
   std::vector<std::string> mounts_below(const std::string& folder) override;
+  std::vector<os::RemoteMount> remote_mounts() override;
+  Result<os::BareFolder> without_mounts(const std::string& folder) override {
+    if (machine_.is_silent(folder))
+      return fail(ErrorCode::unavailable, folder + " is mounted over");
+    return os::BareFolder{folder};
+  }
   Result<> bind(const std::string& source, const std::string& point, const std::string&) override {
     return mount({.type = "bind", .source = source}, point);
   }
@@ -170,7 +176,10 @@ class SimPodGround final : public os::PodGround {
   os::FileSample sample_files(const std::string& root, const std::string& path,
                               bool (*is_skipped)(std::string_view),
                               std::size_t entries_max) override;
-  os::DiskFacts disk(const std::string&) override { return machine_.disk; }
+  os::DiskFacts disk(const std::string& path) override {
+    enter(path);
+    return machine_.disk;
+  }
 
  private:
   void enter(const std::string& path);

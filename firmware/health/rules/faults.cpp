@@ -61,6 +61,7 @@ constexpr FaultRule fault_rules[] = {
      nullptr},
     {faults::pod_network, "check the machine's firewall and kernel modules", remedy::show_log},
     {faults::quarantine, "change or delete that object, and report the crash", remedy::show_log},
+    {faults::stalled_mount, "start the server of those files, or delete that pod", nullptr},
     {faults::static_pod, "correct or remove that file", nullptr},
     {faults::time_server, "name one that it can reach, or \"none\"",
      [](const std::string&) {

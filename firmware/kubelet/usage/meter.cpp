@@ -4,6 +4,7 @@
 
 #include "firmware/kubelet/starter.h"
 #include "firmware/kubelet/volumes/jobs.h"
+#include "firmware/kubelet/volumes/own_folder.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/text.h"
 
@@ -23,8 +24,10 @@ void measure_folders(const Commons& commons, PodSample& sample) {
   }
   for (VolumeSample& volume : sample.volumes) {
     const std::string folder = std::format("{}/volumes/{}", commons.disk_folder(uid), volume.name);
-    volume.use = ground.folder_use(folder);
-    volume.disk = ground.disk(folder);
+    const Result<os::BareFolder> own = open_empty_dir(ground, folder, volume.in_memory);
+    if (!own) continue;
+    volume.use = ground.folder_use(own->path);
+    volume.disk = ground.disk(own->path);
   }
 }
 

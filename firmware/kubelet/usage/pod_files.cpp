@@ -3,6 +3,7 @@
 #include <format>
 
 #include "firmware/kubelet/starter.h"
+#include "firmware/kubelet/volumes/own_folder.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -58,7 +59,9 @@ Task<std::vector<kube::PodFiles>> find_pod_files(Commons* commons, kube::ObjectP
   for (FilesFolder& each : folders) {
     kube::PodFiles& found = each.found;
     const os::FileSample sample = co_await commons->on_lane([&] {
-      return commons->ground.sample_files(each.folder, found.is_image_volume ? found.path : "",
+      const Result<os::BareFolder> own = open_own_folder(commons->ground, each.folder);
+      if (!own) return os::FileSample();
+      return commons->ground.sample_files(own->path, found.is_image_volume ? found.path : "",
                                           kube::is_scratch_name, counted_files_max);
     });
     for (const os::FileSample::File& file : sample.files) {

@@ -4,6 +4,7 @@
 #include <format>
 #include <set>
 
+#include "firmware/kubelet/volumes/own_folder.h"
 #include "platform/json/items.h"
 
 namespace tripod::kubelet {
@@ -47,7 +48,8 @@ std::set<std::string> top_names(const std::vector<VolumeFile>& files) {
 /// a write that was interrupted does not count.
 Result<bool> has_files(os::PodGround& ground, const std::string& folder, std::uint64_t hash,
                        const std::vector<VolumeFile>& files) {
-  const std::vector<std::string> there = TRY(os::empty_if_missing(ground.names_in(folder)));
+  const os::BareFolder own = TRY(open_own_folder(ground, folder));
+  const std::vector<std::string> there = TRY(os::empty_if_missing(ground.names_in(own.path)));
   const auto version = std::ranges::find_if(there, is_version);
   return std::ranges::count_if(there, is_version) == 1 &&
          version->starts_with(version_prefix(hash)) && std::ranges::contains(there, current) &&
@@ -183,12 +185,14 @@ Task<void> FileVolumes::locate(kube::ObjectPtr pod, const Sources* sources) {
       Volume found{.folder = std::format("{}/volumes/{}", memory, name)};
       // Earlier releases kept ConfigMaps in memory, too. Containers have them mounted there.
       found.on_disk =
-          json::find(*source, "configMap") != nullptr && ground.kind_of(found.folder).empty();
+          json::find(*source, "configMap") != nullptr &&
+          !std::ranges::contains(os::empty_on_error(ground.names_in(memory + "/volumes")), name);
       if (found.on_disk) found.folder = std::format("{}/volumes/{}", disk, name);
       // The record goes with the power. Files on the disk are not synced and may be damaged.
-      found.written = !ground.kind_of(memory + "/record").empty() &&
-                      !ground.kind_of(std::format("{}/{}", found.folder, current)).empty();
-      if (found.written) found.bytes = stored_bytes(ground.folder_use(found.folder));
+      if (ground.kind_of(memory + "/record").empty()) return found;
+      const Result<os::BareFolder> own = open_own_folder(ground, found.folder);
+      found.written = own && !ground.kind_of(std::format("{}/{}", own->path, current)).empty();
+      if (found.written) found.bytes = stored_bytes(ground.folder_use(own->path));
       return found;
     });
     if (!volume.on_disk) commons_.memory_budget.record(*pod, budget_item(*source), volume.bytes);
@@ -244,7 +248,11 @@ Task<Result<>> FileVolumes::update_one(kube::ObjectPtr pod, const json::Value* s
         std::format("{}-{:016x}", version_prefix(wanted.hash), commons_.world.entropy.next());
     CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
       const auto files = TRY(files_of(*source, facts, *objects, *tokens));
-      return write_files(commons_.ground, volume.folder, version, files, *pod,
+      // Before the first write, no container has had the volume.
+      const os::BareFolder own = volume.written
+                                     ? TRY(open_own_folder(commons_.ground, volume.folder))
+                                     : os::BareFolder{volume.folder};
+      return write_files(commons_.ground, own.path, version, files, *pod,
                          json::find(*source, "configMap") != nullptr ? 0777 : 01777);
     }));
   }

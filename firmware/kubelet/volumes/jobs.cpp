@@ -32,7 +32,7 @@ Task<Result<std::string>> run_job(Commons* commons, os::VolumeJob job) {
   std::chrono::seconds timeout = job_patience;
   if (job.verb == JobVerb::disk) timeout = std::chrono::seconds(3);
   if (job.verb == JobVerb::set_volume_group || job.verb == JobVerb::delete_volume ||
-      std::ranges::contains(job.options, os::format_if_blank))
+      job.verb == JobVerb::folder_use || std::ranges::contains(job.options, os::format_if_blank))
     timeout = std::chrono::hours(1);
   if (job.verb == JobVerb::clone_volume) timeout = std::chrono::days(1);
   return run_within(commons, std::move(job), timeout);
@@ -84,28 +84,35 @@ Task<Result<>> bind_claim(Commons* commons, std::string pod_uid, std::string sou
   co_return Result<>{};
 }
 
-Task<Result<>> unmount_volumes(Commons* commons, std::string pod_uid) {
-  const std::string claims = claims_folder(*commons, pod_uid);
-  while (!co_await commons->on_lane([&] { return commons->ground.mounts_below(claims).empty(); })) {
-    const auto done =
-        co_await run_within(commons, {JobVerb::remove_tree, claims}, unmount_patience);
+Task<Result<>> remove_with_mounts(Commons* commons, std::string folder) {
+  const auto mounts = [&] { return commons->ground.mounts_below(folder); };
+  for (auto left = co_await commons->on_lane(mounts); !left.empty();
+       left = co_await commons->on_lane(mounts)) {
+    // The last job may hang on a mount that it has detached. This one differs, and need not wait.
+    const auto done = co_await run_within(
+        commons,
+        {.verb = JobVerb::remove_tree, .path = folder, .detail = std::to_string(left.size())},
+        unmount_patience);
     if (!done && done.error() != ErrorCode::timeout) co_return std::unexpected(done.error());
   }
+  co_return co_await commons->on_lane([&] { return commons->ground.remove_tree(folder); });
+}
+
+Task<bool> has_answer(Commons* commons, std::string point, std::chrono::seconds timeout) {
+  const auto answer = co_await run_within(commons, {JobVerb::disk, std::move(point)}, timeout);
+  co_return answer || answer.error() != ErrorCode::timeout;
+}
+
+Task<Result<>> unmount_volumes(Commons* commons, std::string pod_uid) {
+  CO_TRY(co_await remove_with_mounts(commons, claims_folder(*commons, pod_uid)));
   const std::string place = commons->run_folder(pod_uid);
   const std::string folders[] = {reachable_folder(*commons, pod_uid), place + "/parts",
                                  place + "/volumes"};
-  while (true) {
-    const std::vector<std::string> points = co_await commons->on_lane(
-        [&] { return commons->ground.mounts_below(commons->options.run_folder); });
-    const auto* folder = std::ranges::find_if(folders, [&](const std::string& one) {
-      return std::ranges::any_of(points, [&](auto& point) { return point.starts_with(one + "/"); });
-    });
-    if (folder == std::end(folders)) co_return Result<>{};
-    // The whole folder, not each mount point: a point may lie inside of a share.
-    const auto done =
-        co_await run_within(commons, {JobVerb::remove_tree, *folder}, unmount_patience);
-    if (!done && done.error() != ErrorCode::timeout) co_return std::unexpected(done.error());
+  for (const std::string& folder : folders) {
+    if (!co_await commons->on_lane([&] { return commons->ground.mounts_below(folder).empty(); }))
+      CO_TRY(co_await remove_with_mounts(commons, folder));
   }
+  co_return Result<>{};
 }
 
 }  // namespace tripod::kubelet

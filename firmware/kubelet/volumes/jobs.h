@@ -28,6 +28,11 @@ std::string claims_folder(const Commons& commons, std::string_view pod_uid);
 Task<Result<>> bind_claim(Commons* commons, std::string pod_uid, std::string source,
                           std::string name);
 
+/// Removes a folder, and detaches what is mounted below it, also if that does not answer.
+Task<Result<>> remove_with_mounts(Commons* commons, std::string folder);
+/// Whether the file system at `point` tells its size, or an error, in time.
+Task<bool> has_answer(Commons* commons, std::string point, std::chrono::seconds timeout);
+
 /// Unmounts a pod's claims_folder(), its NFS shares, and the parts of volumes that its containers
 /// had. It succeeds also when their servers do not answer.
 Task<Result<>> unmount_volumes(Commons* commons, std::string pod_uid);

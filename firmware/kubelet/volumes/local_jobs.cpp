@@ -3,6 +3,7 @@
 #include "firmware/kube/volumes/local_volume_jobs.h"
 #include "firmware/kubelet/volumes/jobs.h"
 #include "firmware/kubelet/volumes/replaced_data.h"
+#include "platform/base/text.h"
 #include "platform/json/items.h"
 
 namespace tripod::kubelet {
@@ -19,14 +20,17 @@ bool is_local_volume_path(std::string_view path) {
 /// Unused images go before replaced data, but help only if they are on the same file system.
 Task<Result<>> make_room_for_clone(Commons* commons, std::string source, std::string path) {
   const auto measure = [&] { return disks_of(*commons).room_at(path.substr(0, path.rfind('/'))); };
-  const auto bytes = static_cast<std::int64_t>(co_await commons->on_lane([&]() -> std::uint64_t {
+  const bool is_copied = co_await commons->on_lane([&] {
     os::PodGround& ground = commons->ground;
     std::ignore = ground.make_folder(path.substr(0, path.rfind('/')), 0700, {});
     // An earlier attempt may have finished the copy, or left a part of it.
-    if (!os::empty_on_error(ground.names_in(path)).empty()) return 0;
+    if (!os::empty_on_error(ground.names_in(path)).empty()) return true;
     std::ignore = ground.remove_tree(path + ".partial");
-    return ground.folder_use(source).bytes;
-  }));
+    return false;
+  });
+  if (is_copied) co_return Result<>();
+  const std::string size = CO_TRY(co_await run_job(commons, {JobVerb::folder_use, source}));
+  const auto bytes = to_number<std::int64_t>(size).value_or(0);
   kube::DiskRoom room = co_await commons->on_lane(measure);
   if (bytes == 0 || bytes <= room.spare_bytes()) co_return Result<>();
   if (room.threshold_bytes > 0) {

@@ -230,7 +230,9 @@ Task<Result<>> PodVolumes::make_empty(kube::ObjectPtr pod, const json::Value* vo
   const os::FileOwner owner = volume_owner(*pod);
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
     // Its containers run, and may have given it another mode or owner.
-    if (has_sandbox(commons_, *pod) && !commons_.ground.kind_of(folder).empty()) return {};
+    if (has_sandbox(commons_, *pod) &&
+        std::ranges::contains(TRY(os::empty_if_missing(commons_.ground.names_in(volumes))), name))
+      return {};
     TRY(commons_.ground.make_folder(folder, 0777, {}));
     // The path at which log shippers and backup agents look for it.
     const std::string by_kind = volumes + "/kubernetes.io~empty-dir";

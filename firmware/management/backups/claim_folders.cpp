@@ -43,9 +43,13 @@ Result<protocol::ClaimDirectory> list_claim_directory(const Layout& layout,
   for (const std::string& folder :
        TRY(children_of({path}).and_then(children_of).and_then(children_of))) {
     const std::string name = folder.substr(folder.rfind('/') + 1);
-    if ((!name.starts_with(aside_prefix) && protocol::directory_of_folder(folder).empty()) ||
-        ground.kind_of(folder) != "directory")
+    if (!name.starts_with(aside_prefix) && protocol::directory_of_folder(folder).empty()) continue;
+    // A pod has mounted over it, and that file system may never answer.
+    if (ground.is_remote_mount_point(folder)) {
+      directory.folders.push_back({to_utf8(folder), false, {}});
       continue;
+    }
+    if (ground.kind_of(folder) != "directory") continue;
     const auto names = boards::first_names_in(folder, 1);
     directory.folders.push_back(
         {to_utf8(folder), names && names->empty(), read_folder_origin(folder)});
@@ -76,6 +80,8 @@ Result<json::Value> measure_claim_folder(const Layout& layout, const std::string
   boards::PodGround ground;
   if (boards::is_root_in_memory())
     TRY(ground.persist_host_path(path, layout.data_dir + "/host", ""));
+  if (ground.is_remote_mount_point(path))
+    return fail(ErrorCode::unavailable, "another file system is mounted over the claim's folder");
   if (ground.kind_of(path) != "directory") return fail(ErrorCode::io, "the claim's folder is gone");
   TRY(boards::first_names_in(path, 1));  // folder_use() leaves out what it cannot read
   const os::FolderUse use = ground.folder_use(path);

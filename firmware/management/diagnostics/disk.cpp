@@ -33,11 +33,13 @@ Result<json::Value> disk_usage(os::Storage& storage, const Layout& layout,
   boards::PodGround ground;
   const std::string root = TRY(storage.real_path(layout.data_dir));
   const std::string folder = path.empty() ? root : root + "/" + path;
-  if (storage.real_path(folder).value_or("") != folder || ground.kind_of(folder) != "directory")
+  if ((!path.empty() && ground.is_remote_mount_point(folder)) ||
+      storage.real_path(folder).value_or("") != folder || ground.kind_of(folder) != "directory")
     return fail(ErrorCode::not_found, path + ": no such folder in " + layout.data_dir);
   std::vector<std::pair<std::uint64_t, std::string>> sizes;
   for (const std::string& name : TRY(storage.list(folder))) {
     const std::string child = folder + "/" + name;
+    if (ground.is_remote_mount_point(child)) continue;  // not on this disk, and it may not answer
     const std::string kind =
         storage.real_path(child).value_or("") == child ? ground.kind_of(child) : "link";
     std::uint64_t bytes = kind == "directory" ? ground.folder_use(child).bytes : 0;

@@ -51,6 +51,15 @@ bool is_mount_point(const std::string& path) {
          (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
+bool is_remote_mount_root(const Descriptor& folder) {
+  struct statx facts{};
+  return ::statx(folder.get(), "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &facts) == 0 &&
+         (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 &&
+         std::ranges::contains(boards::remote_mounts(),
+                               std::format("{}:{}", facts.stx_dev_major, facts.stx_dev_minor),
+                               &os::RemoteMount::device);
+}
+
 Result<> format_blank_device(const os::FileSystem& what) {
   // Two pods may start at once.
   const Descriptor lock = TRY(open_file(what.source, O_RDONLY));
@@ -76,6 +85,29 @@ std::vector<std::string> PodGround::mounts_below(const std::string& folder) {
   std::vector<std::string> points = boards::mounts_below(mount_table(), real, {});
   for (std::string& point : points) point.replace(0, std::string_view(real).size(), folder);
   return points;
+}
+
+std::vector<os::RemoteMount> PodGround::remote_mounts() {
+  return boards::remote_mounts();
+}
+
+bool PodGround::is_remote_mount_point(const std::string& path) {
+  const Result<Descriptor> folder = open_file(path, O_PATH);
+  return folder && is_remote_mount_root(*folder);
+}
+
+/// The view is a bind mount that is attached nowhere, so nothing propagates into it.
+Result<os::BareFolder> PodGround::without_mounts(const std::string& folder) {
+  const Descriptor found = TRY(open_file(folder, O_PATH));
+  if (is_remote_mount_root(found))
+    return fail(ErrorCode::unavailable, "another file system is mounted over " + folder);
+  auto view = std::make_shared<Descriptor>(
+      ::open_tree(found.get(), "", AT_EMPTY_PATH | OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC));
+  // Where this process may not mount, neither may its pods.
+  if (!*view && (errno == EPERM || errno == ENOSYS)) return os::BareFolder{folder};
+  if (!*view) return os_failure("opening " + folder);
+  std::string path = std::format("/proc/self/fd/{}/.", view->get());
+  return os::BareFolder{std::move(path), std::move(view)};
 }
 
 Result<> PodGround::mount(const os::FileSystem& what, const std::string& point) {

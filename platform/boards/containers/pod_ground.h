@@ -23,6 +23,10 @@ class PodGround final : public os::PodGround {
                      const std::string& point) override;
   Result<> mount(const os::FileSystem& what, const std::string& point) override;
   std::vector<std::string> mounts_below(const std::string& folder) override;
+  std::vector<os::RemoteMount> remote_mounts() override;
+  Result<os::BareFolder> without_mounts(const std::string& folder) override;
+  /// It does not ask the mounted file system.
+  bool is_remote_mount_point(const std::string& path);
   Result<> bind(const std::string& source, const std::string& point,
                 const std::string& users) override;
   Result<> share_mounts(const std::string& path) override;

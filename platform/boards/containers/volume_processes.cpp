@@ -34,17 +34,16 @@ struct VolumeProcesses::Process final : os::ProgramObserver {
   void on_ended(int code) override {
     ended = true;
     if (done) std::exchange(done, {})(result_of(code, std::move(said)));
-    removal = owner->loop_.call_at(owner->loop_.now(), [this] {
-      owner->processes_.remove_if([this](const auto& one) { return one.get() == this; });
-    });
+    removal = owner->loop_.call_at(owner->loop_.now(), [this] { owner->remove(*this); });
   }
 
   VolumeProcesses* owner = nullptr;
+  std::vector<std::string> arguments;
   Done done;
   std::string said;
   bool ended = false;
-  std::unique_ptr<linux_os::LocalProgram> program;
-  std::unique_ptr<os::Operation> removal;  // the program must not die while it calls
+  std::unique_ptr<linux_os::LocalProgram> program;  // null while it waits for its turn
+  std::unique_ptr<os::Operation> removal;           // the program must not die while it calls
 };
 
 class VolumeProcesses::Running final : public os::Operation {
@@ -54,7 +53,8 @@ class VolumeProcesses::Running final : public os::Operation {
     const auto process = process_.lock();
     if (!process || process->ended) return;
     process->done = {};
-    process->program->abandon();
+    if (process->program) return process->program->abandon();
+    process->owner->remove(*process);
   }
 
  private:
@@ -72,22 +72,37 @@ std::unique_ptr<os::Operation> VolumeProcesses::run(os::VolumeJob job, Done done
 
 std::unique_ptr<os::Operation> VolumeProcesses::start(std::vector<std::string> arguments,
                                                       Done done) {
-  linux_os::ChildProcess::Options options;
-  options.arguments = command_;
-  for (std::string& word : arguments) options.arguments.push_back(std::move(word));
   const auto process = std::make_shared<Process>();
-  auto started = linux_os::LocalProgram::start(loop_, options, *process);
-  if (!started) {
-    return loop_.call_at(loop_.now(),
-                         [why = std::move(started.error()), done = std::move(done)]() mutable {
-                           done(std::unexpected(std::move(why)));
-                         });
-  }
   process->owner = this;
+  process->arguments = command_;
+  std::ranges::move(arguments, std::back_inserter(process->arguments));
   process->done = std::move(done);
-  process->program = std::move(*started);
   processes_.push_back(process);
+  start_unless_held(*process);
   return std::make_unique<Running>(process);
+}
+
+void VolumeProcesses::start_unless_held(Process& process) {
+  const bool is_held = std::ranges::any_of(processes_, [&](const auto& other) {
+    return other->program && !other->done && !other->ended && other->arguments == process.arguments;
+  });
+  if (is_held) return;
+  linux_os::ChildProcess::Options options;
+  options.arguments = process.arguments;
+  auto started = linux_os::LocalProgram::start(loop_, options, process);
+  if (started) {
+    process.program = std::move(*started);
+    return;
+  }
+  process.said = started.error().message;
+  const int code = first_error_code + std::to_underlying(started.error().code);
+  process.removal = loop_.call_at(loop_.now(), [&process, code] { process.on_ended(code); });
+}
+
+void VolumeProcesses::remove(const Process& process) {
+  processes_.remove_if([&](const auto& one) { return one.get() == &process; });
+  for (const auto& other : processes_)
+    if (!other->program && !other->removal) start_unless_held(*other);
 }
 
 int run_volume_job(std::span<const std::string> arguments) {

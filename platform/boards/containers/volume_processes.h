@@ -23,6 +23,9 @@ class VolumeProcesses final : public os::VolumeHelper {
   struct Process;
   class Running;
 
+  void start_unless_held(Process& process);
+  void remove(const Process& process);
+
   linux_os::Loop& loop_;
   std::vector<std::string> command_;
   std::list<std::shared_ptr<Process>> processes_;  // until they have ended, wanted or not

@@ -145,6 +145,25 @@ std::vector<std::string> mounts_of_device(std::string_view table, std::string_vi
   return points;
 }
 
+std::vector<os::RemoteMount> remote_mounts_in(std::string_view table) {
+  constexpr std::string_view remote_types[] = {"9p",      "afs", "ceph", "cifs", "fuse",
+                                               "fuseblk", "nfs", "nfs4", "smb3", "virtiofs"};
+  std::vector<os::RemoteMount> mounts;
+  for (const std::string_view line : split(table, '\n')) {
+    const auto fields = split(line, ' ');
+    const auto separator = std::ranges::find(fields, "-");
+    if (separator - fields.begin() < 6 || fields.end() - separator < 2) continue;
+    const std::string_view type = separator[1];
+    if (std::ranges::contains(remote_types, type.substr(0, type.find('.'))))
+      mounts.push_back({unescape(fields[4]), unescape(type), std::string(fields[2])});
+  }
+  return mounts;
+}
+
+std::vector<os::RemoteMount> remote_mounts() {
+  return remote_mounts_in(read_text("/proc/self/mountinfo", table_bytes_max).value_or(""));
+}
+
 std::string mount_table() {
   return read_text("/proc/self/mounts", table_bytes_max).value_or("");
 }

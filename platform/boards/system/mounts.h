@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "platform/base/result.h"
+#include "platform/os/pod_ground.h"
 
 namespace tripod::boards {
 
@@ -45,6 +46,9 @@ std::vector<std::string> mounts_below(std::string_view table, const std::string&
 /// The mount points in `table` of the file system on `device`, bind mounts included, the latest
 /// first. Pure.
 std::vector<std::string> mounts_of_device(std::string_view table, std::string_view device);
+/// Of NFS, SMB, FUSE and the like. `table` has the form of /proc/self/mountinfo. Pure.
+std::vector<os::RemoteMount> remote_mounts_in(std::string_view table);
+std::vector<os::RemoteMount> remote_mounts();
 /// For what could not be unmounted: no more writes, and what was written is on the disk.
 Result<> make_read_only(const std::string& point);
 

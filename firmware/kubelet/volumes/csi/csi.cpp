@@ -322,10 +322,8 @@ Task<Result<>> Csi::unmount(csi::Volume volume) {
         driver.endpoint, "NodeUnstageVolume",
         csi::removal_request(volume.handle, driver.own_path(volume.staging))));
   }
-  CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
-    if (unstage) TRY(commons_.ground.remove_tree(folder_above(volume.staging)));
-    return commons_.ground.remove_tree(folder_above(volume.target));
-  }));
+  if (unstage) CO_TRY(co_await remove_with_mounts(&commons_, folder_above(volume.staging)));
+  CO_TRY(co_await remove_with_mounts(&commons_, folder_above(volume.target)));
   volumes_.erase(volume.target);
   if (volume.attached) use_told_ = false;
   co_return Result<>{};

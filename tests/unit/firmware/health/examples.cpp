@@ -146,7 +146,7 @@ void Example::spoil(CheckId id, const std::string& name) {
     case local_name_conflict: case local_name_not_served: case ingress_not_serving:
     case no_watchdog: case object_quarantined: case objects_undecodable: case pod_network_fails:
     case pods_cannot_run: case static_pod_invalid: case no_time_server: case webhook_skipped:
-    case common_name_accepted: case monitor_not_running:
+    case common_name_accepted: case monitor_not_running: case mount_not_answering:
     case plugin_not_registered: status.server->faults.push_back({name, "", "the reason"});
   }
 }
