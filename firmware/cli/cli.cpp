@@ -30,6 +30,7 @@
 #include "platform/boards/containers/keeper.h"
 #include "platform/boards/containers/namespaces.h"
 #include "platform/boards/containers/pod_ground.h"
+#include "platform/boards/containers/socket_store.h"
 #include "platform/boards/containers/volume_processes.h"
 #include "platform/boards/net/address/held_addresses.h"
 #include "platform/boards/net/mdns/held_names.h"
@@ -77,6 +78,7 @@ struct Pods {
         links(machine.loop(), node::pod_network_tag(config)),
         filter("tripod-" + node::pod_network_tag(config)),
         udp(machine.loop()),
+        listeners(machine.loop(), node::pod_run_folder(config) + "/containers"),
         replicas(machine.loop(), {"/proc/self/exe", std::string(replica_command)}, config.data_dir,
                  node::pod_run_folder(config)),
         names(machine.loop(), machine.world().entropy) {}
@@ -92,6 +94,7 @@ struct Pods {
   boards::PodLinks links;
   boards::Nftables filter;
   linux_os::Udp udp;
+  boards::StoredListeners listeners;
   boards::replication::Replicas replicas;
   boards::HeldAddresses addresses;  // of load balancers
   boards::HeldNames names;
@@ -101,7 +104,7 @@ struct Pods {
                            lane,
                            trees,
                            image_lane,
-                           {links, filter, network_lane, udp, addresses, &names},
+                           {links, filter, network_lane, udp, addresses, &names, &listeners},
                            linux_os::open_file,
                            &replicas};
 };

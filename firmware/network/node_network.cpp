@@ -124,6 +124,7 @@ void NodeNetwork::watch() {
   address_holder_.observe(
       [this](const std::string& ip, bool is_held) { local_names_.set_held(ip, is_held); });
   dns_.set_local_hosts(local_names_.table());
+  dns_.set_durable_listeners(machine_.listeners);
   for (kube::Informer* informer : {&services_, &slices_}) {
     informer->store().add_handler([this](const kube::Change& change) {
       if (kube::key_of(change.latest()) == api_service_key) touch(&Pending::policies);
@@ -144,6 +145,7 @@ void NodeNetwork::load_view() {
   std::optional<SavedView::Header> saved = view_.load();
   if (!saved) return;
   has_saved_view_ = true;
+  local_names_.restore(std::move(saved->local_hosts));
   dns_.set_clients(std::move(saved->dns_clients));
   if (options_.dns) dns_.listen_at(std::move(saved->dns_addresses), saved->dns_port);
   if (saved->may_hold_addresses) address_holder_.resume();
@@ -485,7 +487,8 @@ void NodeNetwork::sync_dns(const NodeRulesInput& node, Tables::Update& update) {
   });
   if (!has_gateways) return;
   if (!options_.dns || namespaces_.has_synced())
-    view_.set_header({addresses, dns_listen_port(), clients, address_holder_.may_hold()});
+    view_.set_header({addresses, dns_listen_port(), clients, address_holder_.may_hold(),
+                      local_names_.config_map()});
   dns_.listen_at(std::move(addresses), dns_listen_port());
 }
 

@@ -30,6 +30,7 @@ struct NetworkMachine {
   os::Datagrams& datagrams;
   os::Addresses& addresses;
   os::MulticastNames* names = nullptr;
+  os::DurableListeners* listeners = nullptr;  // for the pods' DNS
 };
 
 class NodeNetwork final : public PodNetwork {

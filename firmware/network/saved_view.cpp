@@ -49,6 +49,7 @@ std::optional<SavedView::Header> SavedView::load() {
   Header header{
       .dns_port = static_cast<std::uint16_t>(json::get_int(*first, "dnsPort").value_or(0)),
       .may_hold_addresses = json::get_bool(*first, "mayHoldAddresses")};
+  if (const json::Value* hosts = json::find(*first, "localHosts")) header.local_hosts = *hosts;
   for (const json::Value& ip : json::items_of(*first, "dnsAddresses"))
     header.dns_addresses.emplace_back(json::as_string(ip));
   for (const json::Value& client : json::items_of(*first, "dnsClients"))
@@ -71,6 +72,7 @@ void SavedView::set_header(const Header& header) {
   json::Value value = json::Object();
   json::set(value, {"dnsPort"}, json::Value(header.dns_port));
   json::set(value, {"mayHoldAddresses"}, json::Value(header.may_hold_addresses));
+  json::set(value, {"localHosts"}, header.local_hosts);
   for (const std::string& ip : header.dns_addresses)
     json::ensure_array(value, {"dnsAddresses"}).emplace_back(ip);
   for (const kube::Cidr& range : header.dns_clients)

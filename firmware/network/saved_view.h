@@ -20,6 +20,7 @@ class SavedView {
     std::uint16_t dns_port = 0;
     std::vector<kube::Cidr> dns_clients = {};
     bool may_hold_addresses = false;
+    json::Value local_hosts = {};  // their ConfigMap, or null
   };
   struct Stores {
     kube::Store& services;

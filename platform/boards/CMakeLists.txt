@@ -4,7 +4,7 @@ tripod_library(boards COLD
           backup/folder_records.cpp backup/sparse_writer.cpp
           containers/ending.cpp containers/measures.cpp containers/mounts.cpp containers/volume_processes.cpp
           containers/host_paths.cpp containers/unix_listener.cpp containers/volume_folders.cpp
-          containers/volume_clone.cpp backup/local_folder.cpp backup/sandbox.cpp
+          containers/socket_store.cpp containers/volume_clone.cpp backup/local_folder.cpp backup/sandbox.cpp
           disk/block_devices.cpp disk/formatting.cpp disk/loop_mount.cpp disk/partition_table.cpp
           disk/superblock.cpp disk/sync_probe.cpp disk/trim.cpp net/link/ethtool.cpp net/link/stall_detector.cpp
           system/sysctl.cpp update/boot_settings.cpp disk/write_cache.cpp drivers/drivers.cpp

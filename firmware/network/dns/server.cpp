@@ -197,17 +197,20 @@ bool DnsServer::open_sockets(Listeners& listeners) {
 
 Result<> DnsServer::open(Listeners& listeners, const std::string& ip, Sockets& sockets) {
   const os::Address address{ip, listeners.port};
+  const bool is_durable = durable_ != nullptr && !listeners.is_for_lan;
   if (!sockets.udp) {
-    sockets.udp = TRY(datagrams_.listen(
-        address, [this, &listeners, &sockets](const os::Address& from, BytesView bytes) {
-          on_datagram(listeners, sockets, from, bytes);
-        }));
+    const auto received = [this, &listeners, &sockets](const os::Address& from, BytesView bytes) {
+      on_datagram(listeners, sockets, from, bytes);
+    };
+    sockets.udp = TRY(is_durable ? durable_->listen_udp(address, received)
+                                 : datagrams_.listen(address, received));
   }
   if (!sockets.tcp) {
-    sockets.tcp =
-        TRY(world_.network.listen(address, [this, &listeners](std::unique_ptr<os::Stream> stream) {
-          scope_->spawn(serve(&listeners, std::move(stream)));
-        }));
+    const auto accept = [this, &listeners](std::unique_ptr<os::Stream> stream) {
+      scope_->spawn(serve(&listeners, std::move(stream)));
+    };
+    sockets.tcp = TRY(is_durable ? durable_->listen_tcp(address, accept)
+                                 : world_.network.listen(address, accept));
   }
   return {};
 }
@@ -223,6 +226,7 @@ void DnsServer::on_datagram(Listeners& listeners, const Sockets& sockets, const 
 Task<void> DnsServer::answer_later(std::weak_ptr<os::DatagramSocket> socket, os::Address to,
                                    Reply reply) {
   co_await forward(to.ip, &reply);
+  if (scope_->cancelled()) co_return;  // the client asks again, which it would not after a failure
   if (const auto open = socket.lock()) open->send(to, finish(to.ip, reply, reply.udp_bytes_max));
 }
 

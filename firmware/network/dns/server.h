@@ -17,6 +17,7 @@
 #include "firmware/network/dns/local_zone.h"
 #include "firmware/network/dns/query_limits.h"
 #include "firmware/network/dns/zone.h"
+#include "platform/os/durable_listeners.h"
 
 namespace tripod::network {
 
@@ -52,6 +53,8 @@ class DnsServer {
   void listen_for_lan(std::vector<std::string> ips, std::uint16_t port);
   /// `table` may change, and lives as long as run() runs.
   void set_local_hosts(const kube::LocalHostTable& table) { local_hosts_ = &table; }
+  /// Before run(). With them, the pods' queries wait while this program restarts. May be null.
+  void set_durable_listeners(os::DurableListeners* listeners) { durable_ = listeners; }
   /// Until its scope is cancelled.
   Task<void> run();
 
@@ -102,6 +105,7 @@ class DnsServer {
 
   os::World world_;
   os::Datagrams& datagrams_;
+  os::DurableListeners* durable_ = nullptr;
   metrics::Registry& metrics_;
   Logger logger_;
   std::function<bool()> has_synced_;

@@ -30,15 +30,25 @@ void LocalNames::set_held(const std::string& ip, bool is_held) {
   changed_.notify();
 }
 
+void LocalNames::restore(json::Value config_map) {
+  config_map_ = std::move(config_map);
+  // After a restore of the cluster, the API has lower ones.
+  json::erase(config_map_, {"metadata", "resourceVersion"});
+  table_ = config_map_.is_null() ? kube::LocalHostTable()
+                                 : kube::LocalHostTable::from_config_map(config_map_);
+}
+
 Task<void> LocalNames::run() {
   if (!co_await has_load_balancer_.wait()) co_return;
   kube::Informer informer(
       dependencies_.client, world_.entropy, logger_, kube::resources::config_maps,
       {.ns = std::string(kube::local_hosts_namespace),
        .field_selector = std::format("metadata.name={}", kube::local_hosts_name)});
+  // The first list replaces it.
+  if (!config_map_.is_null()) informer.store().put(config_map_);
   informer.store().add_handler([this](const kube::Change& change) {
-    table_ =
-        change.now ? kube::LocalHostTable::from_config_map(*change.now) : kube::LocalHostTable();
+    restore(change.now ? *change.now : json::Value());
+    dependencies_.on_addresses();
     changed_.notify();
   });
   async::ChildScope scope(co_await async::current_scope());

@@ -23,7 +23,7 @@ class LocalNames {
     kube::EventRecorder& events;
     kube::Store& services;
     os::MulticastNames* multicast;  // null: the machine has no multicast DNS
-    /// Called when held_addresses() has changed.
+    /// Called when held_addresses() or config_map() has changed.
     std::function<void()> on_addresses;
   };
 
@@ -33,6 +33,10 @@ class LocalNames {
   Task<void> run();
   /// This node has taken a load balancer address, or has given it up.
   void set_held(const std::string& ip, bool is_held);
+
+  /// What table() was made of, or null. restore() takes it from an earlier process, before run().
+  const json::Value& config_map() const { return config_map_; }
+  void restore(json::Value config_map);
 
   /// The reference stays valid, and shows later changes.
   const kube::LocalHostTable& table() const { return table_; }
@@ -47,6 +51,7 @@ class LocalNames {
   Dependencies dependencies_;
   os::World world_;
   Logger logger_;
+  json::Value config_map_;
   kube::LocalHostTable table_;
   std::set<std::string> held_;  // also those without a host
   std::vector<std::string> held_addresses_;

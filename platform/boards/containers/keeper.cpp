@@ -280,6 +280,7 @@ Result<std::unique_ptr<Keeper>> Keeper::open(linux_os::Loop& loop, std::string f
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
     return fail(ErrorCode::conflict, folder + " already has a container shim");
   std::unique_ptr<Keeper> keeper(new Keeper(loop, std::move(folder), std::move(lock)));
+  keeper->socket_store_ = TRY(SocketStore::open(loop, keeper->folder_));
   TRY(keeper->listen());
   stand_alone();
   loop.on_signal(SIGCHLD, [self = keeper.get()] { self->reap(); });

@@ -20,6 +20,7 @@
 #include <memory>
 #include <string>
 
+#include "platform/boards/containers/socket_store.h"
 #include "platform/boards/system/files.h"
 #include "platform/linux/loop.h"
 
@@ -79,6 +80,7 @@ class Keeper {
   Descriptor socket_;
   std::unique_ptr<os::Operation> socket_watch_;
   std::list<std::unique_ptr<Connection>> connections_;
+  std::unique_ptr<SocketStore> socket_store_;
 };
 
 }  // namespace tripod::boards

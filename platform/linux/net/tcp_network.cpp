@@ -20,9 +20,18 @@ class TcpListener final : public os::Listener {
   }
 
   int bind_and_listen(const sockaddr_storage& address) {
-    int status = uv_tcp_bind(tcp_.get(), reinterpret_cast<const sockaddr*>(&address), 0);
-    if (status != 0) return status;
-    status = uv_listen(tcp_.stream(), backlog, [](uv_stream_t* stream, int result) {
+    const int status = uv_tcp_bind(tcp_.get(), reinterpret_cast<const sockaddr*>(&address), 0);
+    return status == 0 ? listen() : status;
+  }
+
+  int adopt_and_listen(Descriptor socket) {
+    if (const int status = uv_tcp_open(tcp_.get(), socket.get()); status != 0) return status;
+    socket.release();
+    return listen();
+  }
+
+  int listen() {
+    int status = uv_listen(tcp_.stream(), backlog, [](uv_stream_t* stream, int result) {
       auto* listener = owner_of<TcpListener>(stream);
       if (listener != nullptr && result == 0) listener->accept_one();
     });
@@ -207,6 +216,13 @@ Result<std::unique_ptr<os::Listener>> TcpNetwork::listen(const os::Address& addr
   auto listener = std::make_unique<TcpListener>(loop_, std::move(accept));
   int status = listener->bind_and_listen(target);
   if (status != 0) return std::unexpected(uv_error(status, "listening on " + address.to_string()));
+  return listener;
+}
+
+Result<std::unique_ptr<os::Listener>> TcpNetwork::adopt(Descriptor socket, Accept accept) {
+  auto listener = std::make_unique<TcpListener>(loop_, std::move(accept));
+  if (const int status = listener->adopt_and_listen(std::move(socket)); status != 0)
+    return std::unexpected(uv_error(status, "listening"));
   return listener;
 }
 

@@ -91,7 +91,10 @@ class UdpSocket final : public os::DatagramSocket {
 
 Result<std::unique_ptr<os::DatagramSocket>> Udp::listen(const os::Address& address,
                                                         Received received) {
-  Descriptor socket = TRY(open_socket(address, ::bind, "listening on"));
+  return adopt(TRY(open_socket(address, ::bind, "listening on")), std::move(received));
+}
+
+std::unique_ptr<os::DatagramSocket> Udp::adopt(Descriptor socket, Received received) {
   // Only root may exceed net.core.rmem_max. For others the default stays.
   std::ignore = ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVBUFFORCE, &listener_buffer_bytes,
                              sizeof listener_buffer_bytes);

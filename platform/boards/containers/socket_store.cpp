@@ -1,0 +1,227 @@
+#include "platform/boards/containers/socket_store.h"
+
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <format>
+
+#include "platform/linux/net/tcp_network.h"
+#include "platform/linux/net/tcp_stream.h"
+#include "platform/linux/net/udp.h"
+
+namespace tripod::boards {
+namespace {
+
+constexpr Duration store_retry_interval = std::chrono::seconds(1);
+constexpr timeval store_timeout{.tv_sec = 0, .tv_usec = 250'000};  // the loop waits meanwhile
+
+struct NamedSocket {
+  std::string name;  // empty: the connection has ended
+  Descriptor socket;
+};
+
+/// `attach` is bind() or connect().
+Result<Descriptor> open_store_socket(const std::string& folder,
+                                     int (*attach)(int, const sockaddr*, socklen_t)) {
+  // By its descriptor: the path may be longer than the address of a socket.
+  const Descriptor parent = TRY(open_file(folder, O_PATH | O_DIRECTORY));
+  sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  std::format("/proc/self/fd/{}/sockets", parent.get())
+      .copy(address.sun_path, sizeof address.sun_path - 1);
+  Descriptor socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  if (!socket ||
+      attach(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
+    return os_failure(std::format("opening {}/sockets", folder));
+  return socket;
+}
+
+/// `socket` may be empty.
+bool send_socket(const Descriptor& connection, std::string name, const Descriptor& socket) {
+  iovec data{name.data(), name.size()};
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control{};
+  msghdr message{};
+  message.msg_iov = &data;
+  message.msg_iovlen = 1;
+  if (socket) {
+    message.msg_control = control.data();
+    message.msg_controllen = control.size();
+    cmsghdr* header = CMSG_FIRSTHDR(&message);
+    header->cmsg_level = SOL_SOCKET;
+    header->cmsg_type = SCM_RIGHTS;
+    header->cmsg_len = CMSG_LEN(sizeof(int));
+    const int number = socket.get();
+    std::memcpy(CMSG_DATA(header), &number, sizeof number);
+  }
+  return ::sendmsg(connection.get(), &message, MSG_NOSIGNAL) > 0;
+}
+
+NamedSocket receive_socket(const Descriptor& connection) {
+  std::array<char, 128> name{};
+  iovec data{name.data(), name.size()};
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control{};
+  msghdr message{};
+  message.msg_iov = &data;
+  message.msg_iovlen = 1;
+  message.msg_control = control.data();
+  message.msg_controllen = control.size();
+  const ssize_t size = ::recvmsg(connection.get(), &message, MSG_CMSG_CLOEXEC);
+  if (size <= 0) return {};
+  int number = -1;
+  if (const cmsghdr* header = CMSG_FIRSTHDR(&message); header && header->cmsg_type == SCM_RIGHTS)
+    std::memcpy(&number, CMSG_DATA(header), sizeof number);
+  return {std::string(name.data(), static_cast<std::size_t>(size)), Descriptor(number)};
+}
+
+/// Keeps a socket in the store, also in that of a later shim, for as long as it lives.
+class StoredSocket {
+ public:
+  /// `type` is SOCK_DGRAM or SOCK_STREAM.
+  static Result<std::unique_ptr<StoredSocket>> open(linux_os::Loop& loop, const std::string& folder,
+                                                    const os::Address& address, int type) {
+    auto stored = std::make_unique<StoredSocket>(
+        loop, folder,
+        std::format("{} {}", type == SOCK_DGRAM ? "UDP" : "TCP", address.to_string()));
+    stored->socket_ = stored->fetch();
+    if (!stored->socket_) stored->socket_ = TRY(bind(address, type, stored->name_));
+    stored->deposit();
+    return stored;
+  }
+  StoredSocket(linux_os::Loop& loop, std::string folder, std::string name)
+      : loop_(loop), folder_(std::move(folder)), name_(std::move(name)) {}
+
+  Result<linux_os::Descriptor> duplicate() const {
+    linux_os::Descriptor copy(::fcntl(socket_.get(), F_DUPFD_CLOEXEC, 3));
+    if (!copy) return os_failure("listening on " + name_);
+    return copy;
+  }
+
+ private:
+  static Result<Descriptor> bind(const os::Address& address, int type, const std::string& name) {
+    const sockaddr_storage target = TRY(linux_os::to_sockaddr(address));
+    Descriptor socket(::socket(target.ss_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    const int on = 1;
+    if (type == SOCK_STREAM) ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (!socket ||
+        ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&target), sizeof target) != 0)
+      return os_failure("listening on " + name);
+    return socket;
+  }
+
+  /// Empty if the store has none, or does not answer in time.
+  Descriptor fetch() const {
+    const Result<Descriptor> store = open_store_socket(folder_, ::connect);
+    if (!store || !send_socket(*store, name_, {})) return {};
+    ::fcntl(store->get(), F_SETFL, 0);
+    ::setsockopt(store->get(), SOL_SOCKET, SO_RCVTIMEO, &store_timeout, sizeof store_timeout);
+    return receive_socket(*store).socket;
+  }
+
+  void deposit() {
+    Result<Descriptor> store = open_store_socket(folder_, ::connect);
+    if (!store || !send_socket(*store, name_, socket_)) return deposit_later();
+    next_.reset();
+    store_ = std::move(*store);
+    // The store sends nothing, so this is its end.
+    next_ = loop_.on_readable(store_.get(), [this] { deposit_later(); });
+  }
+  void deposit_later() {
+    next_ = loop_.call_at(loop_.now() + store_retry_interval, [this] { deposit(); });
+  }
+
+  linux_os::Loop& loop_;
+  std::string folder_;
+  std::string name_;
+  Descriptor socket_;
+  Descriptor store_;
+  std::unique_ptr<os::Operation> next_;
+};
+
+struct StoredUdpSocket final : os::DatagramSocket {
+  void send(const os::Address& to, BytesView data) override { socket->send(to, data); }
+  os::Address address() const override { return socket->address(); }
+
+  std::unique_ptr<StoredSocket> stored;
+  std::unique_ptr<os::DatagramSocket> socket;
+};
+
+struct StoredTcpListener final : os::Listener {
+  os::Address address() const override { return listener->address(); }
+
+  std::unique_ptr<StoredSocket> stored;
+  std::unique_ptr<os::Listener> listener;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<SocketStore>> SocketStore::open(linux_os::Loop& loop,
+                                                       const std::string& folder,
+                                                       Duration retention) {
+  const std::string path = folder + "/sockets";
+  ::unlink(path.c_str());
+  Descriptor listener = TRY(open_store_socket(folder, ::bind));
+  if (::chmod(path.c_str(), 0600) != 0 || ::listen(listener.get(), SOMAXCONN) != 0)
+    return os_failure("listening at " + path);
+  return std::unique_ptr<SocketStore>(new SocketStore(loop, std::move(listener), retention));
+}
+
+SocketStore::SocketStore(linux_os::Loop& loop, Descriptor listener, Duration retention)
+    : loop_(loop),
+      retention_(retention),
+      listener_(std::move(listener)),
+      watch_(loop.on_readable(listener_.get(), [this] { accept(); })) {}
+
+void SocketStore::accept() {
+  Descriptor connection(::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
+  if (!connection) return;
+  Client& client = clients_.emplace_back(std::move(connection));
+  client.watch = loop_.on_readable(client.connection.get(), [this, &client] { receive(client); });
+}
+
+void SocketStore::receive(Client& client) {
+  NamedSocket message = receive_socket(client.connection);
+  if (message.name.empty()) {
+    client.watch = loop_.call_at(loop_.now(), [this, &client] { remove(client); });
+  } else if (message.socket) {
+    client.name = message.name;
+    entries_[message.name] = {std::move(message.socket), nullptr};
+  } else if (const auto found = entries_.find(message.name); found != entries_.end()) {
+    send_socket(client.connection, message.name, found->second.socket);
+  } else {
+    send_socket(client.connection, message.name, {});
+  }
+}
+
+void SocketStore::remove(const Client& client) {
+  const std::string name = client.name;
+  clients_.remove_if([&](const Client& other) { return &other == &client; });
+  const auto entry = entries_.find(name);
+  if (entry == entries_.end() || std::ranges::contains(clients_, name, &Client::name)) return;
+  entry->second.expiry =
+      loop_.call_at(loop_.now() + retention_, [this, entry] { entries_.erase(entry); });
+}
+
+Result<std::unique_ptr<os::DatagramSocket>> StoredListeners::listen_udp(
+    const os::Address& address, os::Datagrams::Received received) {
+  auto udp = std::make_unique<StoredUdpSocket>();
+  udp->stored = TRY(StoredSocket::open(loop_, folder_, address, SOCK_DGRAM));
+  udp->socket = linux_os::Udp(loop_).adopt(TRY(udp->stored->duplicate()), std::move(received));
+  return udp;
+}
+
+Result<std::unique_ptr<os::Listener>> StoredListeners::listen_tcp(const os::Address& address,
+                                                                  os::Network::Accept accept) {
+  auto tcp = std::make_unique<StoredTcpListener>();
+  tcp->stored = TRY(StoredSocket::open(loop_, folder_, address, SOCK_STREAM));
+  tcp->listener =
+      TRY(linux_os::TcpNetwork(loop_).adopt(TRY(tcp->stored->duplicate()), std::move(accept)));
+  return tcp;
+}
+
+}  // namespace tripod::boards
