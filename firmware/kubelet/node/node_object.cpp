@@ -36,7 +36,8 @@ json::Object to_json(const Condition& condition, const json::Value* before, Wall
 }
 
 json::Array make_conditions(const NodeFacts& facts, const json::Value* before, WallTime now) {
-  const bool ready = facts.trouble.empty();
+  const std::string& trouble = facts.trouble.empty() ? facts.stall : facts.trouble;
+  const bool ready = trouble.empty();
   const Condition conditions[] = {
       {"MemoryPressure", facts.pressure.memory,
        facts.pressure.memory ? "KubeletHasInsufficientMemory" : "KubeletHasSufficientMemory",
@@ -50,7 +51,7 @@ json::Array make_conditions(const NodeFacts& facts, const json::Value* before, W
        facts.pressure.processes ? "kubelet has insufficient PID available"
                                 : "kubelet has sufficient PID available"},
       {"Ready", ready, ready ? "KubeletReady" : "KubeletNotReady",
-       ready ? std::string_view("kubelet is posting ready status") : facts.trouble}};
+       ready ? std::string_view("kubelet is posting ready status") : trouble}};
   json::Array out;
   if (const auto& found = facts.hardware)
     out.push_back(

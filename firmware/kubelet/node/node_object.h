@@ -23,6 +23,7 @@ struct NodeFacts {
   std::vector<Image> images = {};
   Pressure pressure = {};
   std::string trouble = {};  // why the node is not ready; empty: it is
+  std::string stall = {};    // the same, while its lane hangs
   std::optional<sensors::Diagnosis> hardware = {};
   std::map<std::string, DeviceCount> devices = {};  // of device plugins, by resource
 };
