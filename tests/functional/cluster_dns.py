@@ -2,6 +2,7 @@
 
 import atexit
 import os
+import re
 import socket
 import tempfile
 
@@ -65,6 +66,29 @@ def test_a_pod_of_the_host_network_can_have_port_53(t):
         udp.bind(("0.0.0.0", 53))
         for protocol in ("+notcp", "+tcp"):
             assert short(gateway(t), protocol, "kubernetes.default.svc.cluster.local") == ["10.96.0.1"]
+
+
+def test_queries_wait_while_the_server_restarts(t):
+    """dig asks only once, and would end at a refusal."""
+    name_space, at, board = fresh_namespace(t), gateway(t), t.cluster.board(1)
+    start_router(t, "--host-record=printer.home.arpa,192.0.2.7")
+    apply(t, name_space, pod("client", "sleep 600"))
+    wait_phase(t, name_space, "client", "Running")
+
+    def holders():
+        return {len(set(re.findall(r"pid=(\d+)", line))) for line in run(["ss", "-Hlnptu", "src", at]).out.splitlines()}
+    for end in (board.stop, board.kill):
+        t.eventually("the shim has the sockets, too", lambda: holders() == {2})
+        end()
+        asked = {(protocol, name, address): t.cleanups.enter_context(Background([peer("dig"), f"@{at}", "+short", "+tries=1", "+time=25", protocol, name]))
+                 for protocol in ("+notcp", "+tcp")
+                 for name, address in (("kubernetes.default.svc.cluster.local", "10.96.0.1"), ("printer.home.arpa", "192.0.2.7"))}
+        t.eventually("the queries wait", lambda: run(["ss", "-Hlnt", "src", at]).out.split()[1] == "2")
+        board.start()
+        for (*_, address), query in asked.items():
+            query.wait_for_line(address, lambda line, address=address: line.strip() == address, 30)
+    t.cluster.wait_ready(60)
+    t.cluster.wait_balancer(60)
 
 
 def test_records_of_the_specification(t):

@@ -18,6 +18,7 @@
 namespace tripod::boards {
 namespace {
 
+constexpr Duration socket_retention = std::chrono::seconds(30);
 constexpr Duration store_retry_interval = std::chrono::seconds(1);
 constexpr timeval store_timeout{.tv_sec = 0, .tv_usec = 250'000};  // the loop waits meanwhile
 
@@ -161,19 +162,17 @@ struct StoredTcpListener final : os::Listener {
 }  // namespace
 
 Result<std::unique_ptr<SocketStore>> SocketStore::open(linux_os::Loop& loop,
-                                                       const std::string& folder,
-                                                       Duration retention) {
+                                                       const std::string& folder) {
   const std::string path = folder + "/sockets";
   ::unlink(path.c_str());
   Descriptor listener = TRY(open_store_socket(folder, ::bind));
   if (::chmod(path.c_str(), 0600) != 0 || ::listen(listener.get(), SOMAXCONN) != 0)
     return os_failure("listening at " + path);
-  return std::unique_ptr<SocketStore>(new SocketStore(loop, std::move(listener), retention));
+  return std::unique_ptr<SocketStore>(new SocketStore(loop, std::move(listener)));
 }
 
-SocketStore::SocketStore(linux_os::Loop& loop, Descriptor listener, Duration retention)
+SocketStore::SocketStore(linux_os::Loop& loop, Descriptor listener)
     : loop_(loop),
-      retention_(retention),
       listener_(std::move(listener)),
       watch_(loop.on_readable(listener_.get(), [this] { accept(); })) {}
 
@@ -204,7 +203,7 @@ void SocketStore::remove(const Client& client) {
   const auto entry = entries_.find(name);
   if (entry == entries_.end() || std::ranges::contains(clients_, name, &Client::name)) return;
   entry->second.expiry =
-      loop_.call_at(loop_.now() + retention_, [this, entry] { entries_.erase(entry); });
+      loop_.call_at(loop_.now() + socket_retention, [this, entry] { entries_.erase(entry); });
 }
 
 Result<std::unique_ptr<os::DatagramSocket>> StoredListeners::listen_udp(

@@ -21,10 +21,7 @@ namespace tripod::boards {
 /// The shim's side.
 class SocketStore {
  public:
-  static constexpr std::chrono::seconds default_retention{30};
-
-  static Result<std::unique_ptr<SocketStore>> open(linux_os::Loop& loop, const std::string& folder,
-                                                   Duration retention = default_retention);
+  static Result<std::unique_ptr<SocketStore>> open(linux_os::Loop& loop, const std::string& folder);
 
  private:
   struct Client {
@@ -37,13 +34,12 @@ class SocketStore {
     std::unique_ptr<os::Operation> expiry;
   };
 
-  SocketStore(linux_os::Loop& loop, Descriptor listener, Duration retention);
+  SocketStore(linux_os::Loop& loop, Descriptor listener);
   void accept();
   void receive(Client& client);
   void remove(const Client& client);
 
   linux_os::Loop& loop_;
-  Duration retention_;
   Descriptor listener_;
   std::unique_ptr<os::Operation> watch_;
   std::list<Client> clients_;

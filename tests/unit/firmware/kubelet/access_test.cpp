@@ -65,10 +65,11 @@ struct KubeletAccessTest : testing::Test {
     run(ask(&access, &request, &status));
     return status;
   }
-  int with_certificate(std::string name, std::vector<std::string> groups) {
+  int with_certificate(std::string name, std::vector<std::string> groups,
+                       Duration lifetime = std::chrono::hours(1)) {
     Request request;
     request.caller.certificate = std::make_shared<const os::PeerCertificate>(
-        os::PeerCertificate{std::move(name), std::move(groups), {}});
+        os::PeerCertificate{std::move(name), std::move(groups), loop.wall_now() + lifetime});
     return status_of(request);
   }
   int with_token() {
@@ -84,6 +85,14 @@ struct KubeletAccessTest : testing::Test {
   kube::Client api{transport, loop, {}};
   DoorAccess access{api, loop, "board"};
 };
+
+TEST_F(KubeletAccessTest, an_expired_or_nameless_certificate_is_nobodys) {
+  for (const char* group : {"system:masters", "readers"}) {
+    EXPECT_EQ(with_certificate("anna", {group}), 200);
+    EXPECT_EQ(with_certificate("anna", {group}, -std::chrono::seconds(1)), 401);
+    EXPECT_EQ(with_certificate("", {group}), 401);
+  }
+}
 
 TEST_F(KubeletAccessTest, pods_and_health_need_no_right_to_proxy) {
   for (const auto& [part, asked, status] : {std::tuple("pods", "/pods", 200),

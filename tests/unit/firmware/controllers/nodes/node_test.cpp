@@ -98,6 +98,28 @@ TEST_F(NodeTest, a_pod_that_comes_to_a_tainted_node_gets_its_whole_toleration) {
   EXPECT_TRUE(kube::is_deleting(*api.find("pods", "default/late")));
 }
 
+TEST_F(NodeTest, a_taint_without_a_time_counts_from_when_it_was_seen) {
+  node("a");
+  pod("web", "a", 60);
+  api.modify("pods", "default/web", [](json::Value& object) {
+    json::set(json::ensure_array(object, {"spec", "tolerations"}).front(), {"key"}, "repair");
+  });
+  start("a", Config{});
+  const auto set_taints = [&](json::Array taints) {
+    api.modify("nodes", "a",
+               [&](json::Value& object) { json::set(object, {"spec", "taints"}, taints); });
+  };
+  const json::Array repair{json::Object{{"key", "repair"}, {"effect", "NoExecute"}}};
+  // Its time begins anew when it comes again.
+  for (const json::Array& taints : {json::Array(), repair, json::Array(), repair}) {
+    set_taints(taints);
+    live(50s, {"a"});
+    EXPECT_FALSE(kube::is_deleting(*api.find("pods", "default/web")));
+  }
+  live(20s, {"a"});
+  EXPECT_TRUE(kube::is_deleting(*api.find("pods", "default/web")));
+}
+
 TEST_F(NodeTest, a_taint_of_the_owner_does_not_prevent_evictions) {
   node("a");
   node("b");

@@ -15,6 +15,7 @@
 #include "platform/boards/containers/groups.h"
 #include "platform/boards/containers/log_file.h"
 #include "platform/boards/system/files.h"
+#include "platform/boards/system/mounts.h"
 
 namespace tripod::boards {
 namespace {
@@ -50,6 +51,36 @@ class PodGroundTest : public testing::Test {
   PodGround ground_;
   std::string folder_;
 };
+
+TEST_F(PodGroundTest, a_bare_folder_shows_no_mounts_not_even_later_ones) {
+  ASSERT_TRUE(ground_.mount_memory(path("disk"), 0));
+  ASSERT_TRUE(ground_.share_mounts(path("disk")));
+  for (const char* name : {"disk/earlier", "disk/later"}) {
+    fs::create_directory(path(name));
+    put(std::format("{}/file", name), "beneath");
+  }
+  ASSERT_TRUE(ground_.mount_memory(path("disk/earlier"), 0));
+  const os::BareFolder bare = ground_.without_mounts(path("data")).value();
+  ASSERT_TRUE(ground_.mount_memory(path("disk/later"), 0));
+  for (const char* name : {"earlier", "later"}) {
+    EXPECT_EQ(content(std::format("disk/{}/file", name)), "nothing");
+    EXPECT_EQ(read_text(std::format("{}/{}/file", bare.path, name)), "beneath");
+  }
+  EXPECT_EQ(ground_.folder_use(bare.path).inodes, 5U);
+}
+
+TEST(RemoteMounts, are_told_by_their_types) {
+  const auto mounts = remote_mounts_in(
+      "1 0 8:1 / / rw shared:1 - ext4 /dev/sda1 rw\n"
+      "2 1 0:50 / /my\\040films rw shared:2 master:1 - fuse.rclone nfs: rw\n"
+      "3 1 0:51 / /sys/fs/fuse/connections rw - fusectl fusectl rw\n"
+      "4 1 0:52 /a /nas rw - nfs4 nas:/a rw\n"
+      "5 1 0:53 / /proc/fs/nfsd rw - nfsd nfsd rw\n");
+  std::string text;
+  for (const os::RemoteMount& mount : mounts)
+    text += std::format("{} {} {};", mount.point, mount.type, mount.device);
+  EXPECT_EQ(text, "/my films fuse.rclone 0:50;/nas nfs4 0:52;");
+}
 
 TEST_F(PodGroundTest, a_clone_has_all_that_its_source_has) {
   put("precious/.hidden", "too");

@@ -144,6 +144,31 @@ TEST_F(StatefulSetTest, claims_outlive_pods_or_go_with_them) {
   if (claim) EXPECT_EQ(kube::owners_of(*claim)[0].uid, kube::uid_of(pod));  // the collector's then
 }
 
+TEST_F(StatefulSetTest, leaves_a_claim_to_its_other_controller) {
+  make(2, R"(,"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Delete","whenDeleted":"Delete"},
+    "volumeClaimTemplates":[{"metadata":{"name":"data"},"spec":{"accessModes":["ReadWriteOnce"]}}])");
+  start();
+  ASSERT_TRUE(settle([&] { return count("availableReplicas") == 2; }));
+  const json::Value operators = parse(R"({"apiVersion":"example.com/v1","kind":"Operator",
+      "name":"o","uid":"other","controller":true})");
+  const auto owners = [&](std::string_view claim) {
+    return *json::get_array(*api.find("persistentvolumeclaims", claim), "metadata",
+                            "ownerReferences");
+  };
+  for (const std::string_view claim : {"default/data-db-0", "default/data-db-1"}) {
+    api.modify("persistentvolumeclaims", claim, [&](json::Value& object) {
+      json::Array& all = json::ensure_array(object, {"metadata", "ownerReferences"});
+      json::set(all.front(), {"controller"}, false);
+      if (claim.ends_with('1')) all.push_back(operators);
+    });
+  }
+  set({"spec", "replicas"}, 1);
+  ASSERT_TRUE(settle([&] { return api.list("pods").size() == 1; }));
+  EXPECT_EQ(owners("default/data-db-1"), json::Array{operators});
+  ASSERT_EQ(owners("default/data-db-0").size(), 1U);
+  EXPECT_TRUE(json::get_bool(owners("default/data-db-0").front(), "controller"));
+}
+
 TEST_F(StatefulSetTest, a_new_pod_does_not_take_a_claim_that_goes_with_an_earlier_one) {
   api.put("persistentvolumeclaims", parse(R"({"metadata":{"name":"data-db-0","namespace":"default",
     "ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"db-0","uid":"gone"}]}})"));

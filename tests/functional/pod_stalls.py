@@ -1,0 +1,54 @@
+"""A pod mounts a FUSE file system that never answers over each kind of volume. The node and its other pods go on.
+tests/qemu/boards_stalls.py does the same with NFS."""
+
+import json
+
+import stalled_mounts
+from harness import run, tripod_cluster
+from pod_features import DRIVER, PATIENCE as TIMEOUT, delete, logs, mounts_of_pods, restart_server, start_driver
+from pod_lab import IMAGE, apply, fresh_namespace, pod, wait_phase
+from pod_volumes import BoardWithVolumes, with_volume
+
+PLACE = BoardWithVolumes(1, peers=("python-grpc",))
+
+
+def stalled_pods(t):
+    """The texts of the problems that `tripod status` shows."""
+    done = run([tripod_cluster.program("tripod"), "status", "-o", "json", "--kubeconfig", t.cluster.board(1).kubeconfig], check=False)
+    return [json.dumps(each) for each in done.json()["problems"] if each["id"] == "MountNotAnswering"]
+
+
+def check_other_pods(t, name_space, name):
+    """One starts and stops, and one that has run all the time answers."""
+    node = f"/api/v1/nodes/{t.cluster.board(1).name}"
+    for page in ("stats/summary", "stats/pod-files", "metrics", "metrics/cadvisor"):
+        assert t.api(timeout=60).get(f"{node}/proxy/{page}")[0] == 200, page
+    apply(t, name_space, with_volume(name, "echo up; exec sleep 1000", {"emptyDir": {"sizeLimit": "1Mi"}}))
+    wait_phase(t, name_space, name, "Running")
+    for each in (name, "bystander"):
+        t.eventually(f"{each} has a log", lambda each=each: logs(t, name_space, each) == "up\n")
+        assert t.kubectl("exec", "-n", name_space, each, "--", "echo", "here").out == "here\n"
+    delete(t, name_space, name)
+    assert [each["status"] for each in t.get(node)["status"]["conditions"] if each["type"] == "Ready"] == ["True"]
+
+
+def test_other_pods_start_stop_log_and_exec(t):
+    name_space = fresh_namespace(t)
+    start_driver(t)
+    volumes = stalled_mounts.sources("mounter", t.cluster.folder / "host") | {"csi": {"csi": {"driver": DRIVER}}}
+    apply(t, name_space, pod("bystander", "echo up; exec sleep 1000"), *stalled_mounts.objects("mounter"),
+          {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": DRIVER}, "spec": {"volumeLifecycleModes": ["Ephemeral"]}},
+          stalled_mounts.mounter("mounter", IMAGE, volumes))
+    t.eventually("all mounts are there", lambda: "stalled" in logs(t, name_space, "mounter", "-c", "main"), TIMEOUT)
+    # The node writes the volumes' files again.
+    for kind, change in (("configmap", {"data": {"key": "2"}}), ("secret", {"stringData": {"key": "2"}}), ("pod", {"metadata": {"labels": {"a": "b"}}})):
+        t.kubectl("patch", "-n", name_space, kind, "mounter", "-p", json.dumps(change))
+    check_other_pods(t, name_space, "before")
+    restart_server(t)
+    t.eventually("the node answers", lambda: logs(t, name_space, "bystander"))
+    check_other_pods(t, name_space, "after")
+    problem, = t.eventually("the problem is shown", lambda: stalled_pods(t), TIMEOUT, 3)
+    assert f"{name_space}/mounter" in problem and "fuse" in problem, problem
+    delete(t, name_space, "mounter", "bystander")
+    assert not [point for point in mounts_of_pods(t) if "/pods/" in point]
+    t.eventually("the problem has ended", lambda: not stalled_pods(t), TIMEOUT, 3)
