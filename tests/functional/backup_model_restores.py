@@ -158,14 +158,22 @@ class Model:
             self.lab.kubectl("scale", f"deploy/{claim}", "--replicas=1")
         self.attempt(["restore", "--stop-pods"], claim, self.saved[claim], start)
 
-    def restore_onto_a_nearly_full_disk(self):
-        spare_bytes = self.random.choice([DATA_BYTES // 2, DATA_BYTES + (8 << 20)])
+    def restore_onto_a_nearly_full_disk(self, spare_bytes=None):
+        spare_bytes = spare_bytes or self.random.choice([DATA_BYTES // 2, DATA_BYTES + (8 << 20)])
         room_bytes = spare_bytes + sum(each["bytes"] for each in self.listed().values())
         self.leave_room(spare_bytes)
         assert self.restore_with() == (room_bytes > DATA_BYTES)
 
     def fill_the_disk_during_a_download(self):
         self.restore_with(self.at_the_download(lambda *_: self.leave_room(-(4 << 20))))
+
+    def refuse_without_room(self):
+        """While there are no replaced data that could give way."""
+        assert not self.listed()
+        self.leave_room(DATA_BYTES // 2)
+        plan = self.lab.tripod("volume", "restore", "default/notes", "--stop-pods", "--dry-run", check=False)
+        assert plan.code != 0 and "room" in plan.err, plan
+        self.restore_onto_a_nearly_full_disk(DATA_BYTES // 2)
 
     def undo_with(self, disturb=None):
         if not self.listed():
@@ -195,7 +203,7 @@ class Model:
                  self.start_a_pod_during_a_restore, self.restore_onto_a_nearly_full_disk, self.fill_the_disk_during_a_download, self.undo,
                  self.interrupt_an_undo, self.replaced_data_give_way_to_pods]
         self.random.shuffle(steps)
-        for step in [self.restore_onto_a_nearly_full_disk, *steps]:
+        for step in steps:
             print(f"         seed {SEED}, {step.__name__}", flush=True)
             step()
 
@@ -203,5 +211,6 @@ class Model:
 def test_no_byte_outside_the_plan_changes(t):
     model = Model(t.cluster)
     model.start()
+    model.refuse_without_room()
     for _ in range(ROUNDS):
         model.round()
