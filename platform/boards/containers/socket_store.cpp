@@ -203,7 +203,7 @@ void SocketStore::remove(const Client& client) {
   const auto entry = entries_.find(name);
   if (entry == entries_.end() || std::ranges::contains(clients_, name, &Client::name)) return;
   entry->second.expiry =
-      loop_.call_at(loop_.now() + socket_retention, [this, entry] { entries_.erase(entry); });
+      loop_.call_at(loop_.now() + socket_retention, [this, name] { entries_.erase(name); });
 }
 
 Result<std::unique_ptr<os::DatagramSocket>> StoredListeners::listen_udp(

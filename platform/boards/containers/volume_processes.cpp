@@ -53,8 +53,11 @@ class VolumeProcesses::Running final : public os::Operation {
     const auto process = process_.lock();
     if (!process || process->ended) return;
     process->done = {};
-    if (process->program) return process->program->abandon();
-    process->owner->remove(*process);
+    if (process->program) {
+      process->program->abandon();
+    } else {
+      process->owner->remove(*process);
+    }
   }
 
  private:
