@@ -51,6 +51,7 @@
 #include "platform/linux/machine.h"
 #include "platform/linux/net/socket_activation.h"
 #include "platform/linux/net/udp.h"
+#include "platform/linux/stream_relay.h"
 
 namespace tripod::cli {
 namespace {
@@ -58,6 +59,7 @@ namespace {
 using management::version;
 
 constexpr std::string_view keeper_command = "keep-containers";
+constexpr std::string_view relay_command = "relay-streams";
 constexpr std::string_view volume_command = "volume-job";
 constexpr std::string_view replica_command = "replica-job";
 
@@ -73,7 +75,8 @@ struct Pods {
         volume_helper(machine.loop(), {"/proc/self/exe", std::string(volume_command)}),
         containers(machine.loop(), Logger(machine.log(), "containers"),
                    node::pod_run_folder(config) + "/containers",
-                   {"/proc/self/exe", std::string(keeper_command)}),
+                   {"/proc/self/exe", std::string(keeper_command)},
+                   {"/proc/self/exe", std::string(relay_command)}),
         network_lane(machine.loop()),
         links(machine.loop(), node::pod_network_tag(config)),
         filter("tripod-" + node::pod_network_tag(config)),
@@ -317,6 +320,7 @@ int run_command(std::string_view program, std::span<const std::string> arguments
   // Before --help is looked for: its arguments come from pods.
   if (command == volume_command) return boards::run_volume_job(arguments.subspan(1));
   if (command == replica_command) return boards::replication::run_job(arguments.subspan(1));
+  if (command == relay_command) linux_os::run_stream_relay();
   if (command == "pause") boards::hold_process_namespace();  // in pods that share processes
   if (command == keeper_command) return keep_containers(arguments.subspan(1));
   if (command == management::monitor_command) return run_monitor(arguments.subspan(1));

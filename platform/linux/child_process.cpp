@@ -18,6 +18,7 @@
 #include "platform/base/text.h"
 #include "platform/linux/descriptor.h"
 #include "platform/linux/net/tcp_stream.h"
+#include "platform/linux/stream_relay.h"
 #include "platform/linux/terminal.h"
 
 namespace tripod::linux_os {
@@ -47,10 +48,47 @@ std::unique_ptr<os::Stream> adopt(Loop& loop, Descriptor& descriptor) {
   return adopt_stream(loop, descriptor.release());
 }
 
+/// What a relay process gets: three sockets, and then the pipes of the child.
+struct Relay {
+  std::array<Descriptor, 6> descriptors;
+  std::vector<std::string> command;
+  std::vector<char*> arguments = {};
+};
+
+/// Gives the child a pipe for each stream, and leaves sockets in `ends` for this process.
+Result<> insert_relay(std::array<Ends, 3>& ends, Relay& relay) {
+  for (std::size_t i = 0; i < ends.size(); ++i) {
+    Ends pipe = TRY(make_pair(false));
+    if (i == STDIN_FILENO) std::swap(pipe.ours, pipe.childs);
+    Ends sockets = TRY(make_pair(true));
+    ends[i] = {std::move(sockets.ours), std::move(pipe.childs)};
+    relay.descriptors[i] = std::move(sockets.childs);
+    relay.descriptors[first_relayed_pipe + i] = std::move(pipe.ours);
+  }
+  return {};
+}
+
+/// In the child. The relay is in its process group, but no child of it: crun waits for all of those.
+void start_relay(const Relay& relay) {
+  if (const pid_t between = fork(); between != 0) {
+    int status = 1;
+    if (between < 0 || waitpid(between, &status, 0) < 0 || status != 0) _exit(127);
+    return;
+  }
+  if (const pid_t id = fork(); id != 0) _exit(id < 0 ? 1 : 0);
+  std::array<int, 6> moved{};
+  for (std::size_t i = 0; i < moved.size(); ++i)
+    moved[i] = fcntl(relay.descriptors[i].get(), F_DUPFD_CLOEXEC, moved.size());
+  for (std::size_t i = 0; i < moved.size(); ++i) dup2(moved[i], static_cast<int>(i));
+  execv(relay.arguments[0], relay.arguments.data());
+  _exit(127);
+}
+
 /// In the child: never returns.
 [[noreturn]] void become(const ChildProcess::Options& options, std::array<int, 3> streams,
-                         char* const* arguments, char* const* environment) {
+                         char* const* arguments, char* const* environment, const Relay& relay) {
   setsid();
+  if (relay.descriptors[0]) start_relay(relay);
   if (options.ends_with_parent) prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (options.terminal) ioctl(streams[0], TIOCSCTTY, 0);
   for (int i = 0; i < 3; ++i) dup2(streams[static_cast<std::size_t>(i)], i);
@@ -100,9 +138,13 @@ void hide_mount(const char* path) {
 Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, const Options& options,
                                                           std::function<void(int)> ended) {
   std::array<Ends, 3> ends;
+  Relay relay{.descriptors = {}, .command = options.relay};
+  relay.arguments = pointers_to(relay.command);
   if (options.terminal) {
     Terminal terminal = TRY(open_terminal());
     ends[0] = {std::move(terminal.ours), std::move(terminal.programs)};
+  } else if (!options.relay.empty()) {
+    TRY(insert_relay(ends, relay));
   } else {
     for (Ends& each : ends) each = TRY(make_pair(&each == &ends[0]));
   }
@@ -120,7 +162,8 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, const Opti
   const pid_t id = fork();
   if (id < 0) return std::unexpected(uv_error(-errno, "starting " + options.arguments.front()));
   if (id == 0)
-    become(options, streams, arguments.data(), variables.empty() ? environ : environment.data());
+    become(options, streams, arguments.data(), variables.empty() ? environ : environment.data(),
+           relay);
   std::unique_ptr<ChildProcess> child(new ChildProcess);
   child->id_ = id;
   child->ended_ = std::move(ended);
@@ -167,6 +210,10 @@ void ChildProcess::kill_companions() {
   const int session = companion > 0 ? getsid(companion) : 0;
   if (session > 1 && session != getsid(0)) ancestor_.session = session;
   kill_descendants(ancestor_);
+}
+
+bool ChildProcess::has_had_companion() const {
+  return companion_file_.empty() || number_in(companion_file_) > 0;
 }
 
 void ChildProcess::abandon() {

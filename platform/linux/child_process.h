@@ -32,6 +32,9 @@ class ChildProcess {
     /// "NAME=value". With any, it has these alone; else those of this program.
     std::vector<std::string> environment = {};
     bool ends_with_parent = false;
+    /// A command that calls run_stream_relay(), for a program whose pipes must not be touched here.
+    /// Its first word is a path. A terminal needs none.
+    std::vector<std::string> relay = {};
   };
 
   /// `ended` is called once with its exit code (128 and more: a signal), not from within this call.
@@ -51,6 +54,8 @@ class ChildProcess {
   /// Kills it, and the destructor will not wait for its end: for a program that the kernel may hold
   /// beyond SIGKILL. Keep this object until `ended` is called, or a zombie stays.
   void abandon();
+  /// False if it should have written the number of a companion, and has not.
+  bool has_had_companion() const;
   /// Kills the companion and what it has started, also if the companion itself has ended. It does
   /// nothing with a terminal, whose hangup ends all but the jobs that are meant to stay.
   void kill_companions();

@@ -24,6 +24,7 @@ class LocalProgram final : public os::Program {
   void resize(unsigned short columns, unsigned short rows) override {
     child_->resize(columns, rows);
   }
+  bool was_started() const override { return child_->has_had_companion(); }
   void send_signal(int number) { child_->send_signal(number); }
   void abandon() { child_->abandon(); }
 

@@ -27,6 +27,8 @@ class Program {
   /// What was written still waits.
   virtual bool is_full() const = 0;
   virtual void set_reading(bool enabled) = 0;
+  /// After its end: false if the runtime could not start it. Its error stream then says why.
+  virtual bool was_started() const { return true; }
   /// Of its terminal.
   virtual void resize(unsigned short columns, unsigned short rows) = 0;
 };

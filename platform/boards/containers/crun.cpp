@@ -207,11 +207,13 @@ class Crun::Attached final : public os::Program, os::StreamObserver {
   bool ended_ = false;
 };
 
-Crun::Crun(linux_os::Loop& loop, Logger log, std::string folder, std::vector<std::string> keeper)
+Crun::Crun(linux_os::Loop& loop, Logger log, std::string folder, std::vector<std::string> keeper,
+           std::vector<std::string> relay)
     : loop_(loop),
       log_(std::move(log)),
       folder_(std::move(folder)),
       keeper_(std::move(keeper)),
+      relay_(std::move(relay)),
       hidden_groups_(hidden_groups()) {
   end_abandoned_pauses();
 }
@@ -318,6 +320,7 @@ Result<std::unique_ptr<os::Program>> Crun::execute(const std::string& folder,
   options.arguments = runtime_command(
       {"exec", "--process=" + process, "--pid-file=" + options.companion_file, id_of(folder)});
   options.hidden_mount = hidden_groups_;
+  options.relay = relay_;
   options.input = input;
   options.terminal = terminal;
   std::unique_ptr<os::Program> started =

@@ -15,8 +15,9 @@ namespace tripod::boards {
 class Crun final : public os::Containers {
  public:
   /// `folder`: the keeper's, with the folders of all containers. `keeper`: the command that runs
-  /// one, before its folder.
-  Crun(linux_os::Loop& loop, Logger log, std::string folder, std::vector<std::string> keeper);
+  /// one, before its folder. `relay`: as in ChildProcess::Options.
+  Crun(linux_os::Loop& loop, Logger log, std::string folder, std::vector<std::string> keeper,
+       std::vector<std::string> relay);
   ~Crun() override;
 
   void find_runtime(std::move_only_function<void(Result<std::string>)> done) override;
@@ -58,6 +59,7 @@ class Crun final : public os::Containers {
   Logger log_;
   std::string folder_;
   std::vector<std::string> keeper_;
+  std::vector<std::string> relay_;
   std::string hidden_groups_;
   std::function<void(const std::string&)> ended_;
   struct Starting {

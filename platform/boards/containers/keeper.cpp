@@ -21,6 +21,7 @@
 #include "platform/boards/containers/groups.h"
 #include "platform/boards/containers/log_file.h"
 #include "platform/boards/containers/log_lines.h"
+#include "platform/boards/containers/output_reader.h"
 #include "platform/boards/containers/runtime.h"
 #include "platform/boards/supervise/child.h"
 #include "platform/linux/child_process.h"
@@ -33,6 +34,9 @@ namespace {
 constexpr std::size_t queue_bytes_max = 256 * 1024;  // of who is attached
 constexpr std::size_t strays_max = 256;
 constexpr int last_pieces_max = 64;  // a mebibyte: what pipes may hold
+constexpr Duration read_timeout = std::chrono::milliseconds(5);
+constexpr Duration pending_read_interval = std::chrono::milliseconds(20);
+constexpr Duration last_read_timeout = std::chrono::seconds(2);
 constexpr Duration terminal_pause = std::chrono::milliseconds(10);
 constexpr std::string_view unknown = "unknown";
 constexpr std::string_view not_started = "128";
@@ -147,7 +151,7 @@ struct Keeper::Source {
   explicit Source(bool of_errors) : errors(of_errors), lines(of_errors ? "stderr" : "stdout") {}
   bool errors;
   LogLines lines;
-  Descriptor file;
+  std::optional<OutputReader> file;
   std::unique_ptr<os::Operation> watch;
 };
 
@@ -230,15 +234,17 @@ class Keeper::Connection final : public os::StreamObserver {
     Kept& kept = *found->second;
     if (frame.kind == FrameKind::size) {
       const auto words = split(frame.content, ' ');
-      if (words.size() != 2 || !kept.has('t')) return;
-      linux_os::resize_terminal(kept.output.file.get(),
+      if (words.size() != 2 || !kept.has('t') || !kept.output.file) return;
+      linux_os::resize_terminal(kept.output.file->descriptor(),
                                 to_number<unsigned short>(words[0]).value_or(80),
                                 to_number<unsigned short>(words[1]).value_or(24));
-    } else if (kept.input && frame.kind == FrameKind::input) {
+    } else if (!kept.input || !kept.has('i')) {
+      return;  // a terminal alone takes no input
+    } else if (frame.kind == FrameKind::input) {
       has_written = true;
       kept.input->write(Bytes(frame.content));
       if (kept.input->queued_bytes() > queue_bytes_max) set_reading(false);
-    } else if (kept.input && frame.kind == FrameKind::end_of_input) {
+    } else if (frame.kind == FrameKind::end_of_input) {
       // Without stdinOnce the input stays open for the next client, and only this session ends.
       if (!kept.has('o')) return send(FrameKind::ended, "");
       kept.has('t') ? kept.input->write("\x04") : kept.end_input();
@@ -364,7 +370,7 @@ void Keeper::watch_adopted(Kept& kept) {
   for (auto [source, name] : {std::pair(&kept.output, "out"), std::pair(&kept.errors, "err")}) {
     auto file = open_file(std::format("{}/{}", kept.folder, name), O_RDONLY | O_NONBLOCK);
     if (!file) continue;
-    source->file = std::move(*file);
+    source->file.emplace(std::move(*file));
     watch(kept, *source);
   }
   kept.adopted = Descriptor(static_cast<int>(::syscall(SYS_pidfd_open, kept.process, 0)));
@@ -414,17 +420,17 @@ void Keeper::obey(Connection& asker, const Words& words) {
 Result<> Keeper::open_streams(Kept& kept, std::array<Descriptor, 3>& ends) {
   if (kept.has('t')) {
     linux_os::Terminal terminal = TRY(linux_os::open_terminal());
-    kept.output.file = Descriptor(terminal.ours.release());
-    ::fcntl(kept.output.file.get(), F_SETFL, O_RDWR | O_NONBLOCK);
+    const int ours = kept.output.file.emplace(Descriptor(terminal.ours.release())).descriptor();
+    ::fcntl(ours, F_SETFL, O_RDWR | O_NONBLOCK);
     for (Descriptor& end : ends)
       end = Descriptor(::fcntl(terminal.programs.get(), F_DUPFD_CLOEXEC, 3));
-    kept.input = linux_os::adopt_stream(loop_, ::fcntl(kept.output.file.get(), F_DUPFD_CLOEXEC, 3));
+    kept.input = linux_os::adopt_stream(loop_, ::fcntl(ours, F_DUPFD_CLOEXEC, 3));
   } else {
     for (auto [source, name, end] :
          {std::tuple(&kept.output, "out", &ends[1]), std::tuple(&kept.errors, "err", &ends[2])}) {
       const std::string path = std::format("{}/{}", kept.folder, name);
       TRY(make_pipe(path));
-      source->file = TRY(open_file(path, O_RDONLY | O_NONBLOCK));
+      source->file.emplace(TRY(open_file(path, O_RDONLY | O_NONBLOCK)));
       // It reads, too: so nothing breaks while there is no keeper.
       *end = TRY(open_file(path, O_RDWR));
     }
@@ -530,8 +536,8 @@ void Keeper::runtime_ended(Kept& kept, int code, bool killed) {
   if (created && code == 0 && pid > 0) return enter(kept, Stage::starting);
   if (pid == 0 || (code != 0 && !kept.has('t') && call_off(pid, kept.folder))) {
     if (killed) return begin_again(kept);
-    const Source& source = kept.has('t') ? kept.output : kept.errors;
-    const auto said = read_available(source.file.get());
+    Source& source = kept.has('t') ? kept.output : kept.errors;
+    const auto said = source.file ? source.file->read(last_read_timeout) : Bytes();
     return refuse(kept, said && !trim(*said).empty() ? trim(*said) : "crun failed");
   }
   if (kept.process == 0) runs(kept);
@@ -562,18 +568,24 @@ void Keeper::runs(Kept& kept) {
 }
 
 void Keeper::watch(Kept& kept, Source& source) {
-  source.watch = loop_.on_readable(source.file.get(), [this, &kept, &source] {
-    if (hear(kept, source) == Heard::end) {
+  const bool was_pending = source.file->is_pending();
+  const auto read = [this, &kept, &source, was_pending] {
+    if (hear(kept, source, was_pending ? Duration() : read_timeout) == Heard::end) {
       source.watch.reset();
       source.file.reset();
     } else if (std::ranges::any_of(kept.attached, &Connection::is_full)) {
       source.watch.reset();  // until it has taken what was sent
+    } else if (was_pending || source.file->is_pending()) {
+      watch(kept, source);
     }
-  });
+  };
+  source.watch.reset();
+  source.watch = was_pending ? loop_.call_at(loop_.now() + pending_read_interval, read)
+                             : loop_.on_readable(source.file->descriptor(), read);
 }
 
-Keeper::Heard Keeper::hear(Kept& kept, Source& source) {
-  const auto said = read_available(source.file.get());
+Keeper::Heard Keeper::hear(Kept& kept, Source& source, Duration timeout) {
+  const auto said = source.file->read(timeout);
   if (!said) return Heard::end;
   if (said->empty()) return Heard::nothing;
   Bytes lines;
@@ -589,8 +601,9 @@ void Keeper::ended(Kept& kept, std::string_view code) {
   const WallTime now = loop_.wall_now();
   for (Source* source : {&kept.output, &kept.errors}) {
     // No more than a pipe holds: with the machine's processes some may speak on.
+    if (source->file && source->file->is_pending()) hear(kept, *source, last_read_timeout);
     for (int i = 0; i < last_pieces_max && source->file; ++i)
-      if (hear(kept, *source) != Heard::something) break;
+      if (hear(kept, *source, last_read_timeout) != Heard::something) break;
     Bytes rest;
     source->lines.end(now, rest);
     kept.log.append(rest, now);

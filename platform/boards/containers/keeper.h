@@ -69,7 +69,7 @@ class Keeper {
 
   void watch(Kept& kept, Source& source);
   enum class Heard : std::uint8_t { something, nothing, end };
-  Heard hear(Kept& kept, Source& source);
+  Heard hear(Kept& kept, Source& source, Duration timeout);
 
   linux_os::Loop& loop_;
   std::string folder_;

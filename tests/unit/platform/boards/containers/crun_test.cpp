@@ -13,7 +13,7 @@ TEST(Crun, does_not_take_the_network_of_the_machine_for_that_of_a_pod) {
   linux_os::Loop& loop = machine->loop();
   linux_os::TcpNetwork own(loop);
   const auto listener = own.listen({"127.0.0.1", 0}, [](const auto&) {}).value();
-  Crun crun(loop, Logger(machine->log(), "test"), "/nowhere", {"/bin/false"});
+  Crun crun(loop, Logger(machine->log(), "test"), "/nowhere", {"/bin/false"}, {});
   const auto network = crun.network_of("/nowhere");
   bool reached = true;
   const auto connecting = network->connect(listener->address(), [&](const auto& stream) {
