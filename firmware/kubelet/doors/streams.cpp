@@ -1,6 +1,7 @@
 #include "firmware/kubelet/doors/streams.h"
 
 #include "firmware/kubelet/doors/spdy_peer.h"
+#include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/json/json.h"
 
@@ -94,6 +95,7 @@ class Command final : public SpdyPeer, public os::ProgramObserver {
   void on_taken() override { take_more(); }
 
   void on_output(bool errors, BytesView data) override {
+    first_output_ += data.substr(0, first_output_bytes_max - first_output_.size());
     const spdy::StreamId to = errors ? stderr_ : stdout_;
     if (to != 0) say(to, data);
     if (has_much_to_say() && program_) program_->set_reading(false);
@@ -103,6 +105,8 @@ class Command final : public SpdyPeer, public os::ProgramObserver {
   }
 
   void on_ended(int code) override {
+    if (program_ && !program_->was_started())
+      return refuse("failed to start exec: " + to_utf8(trim(first_output_)));
     say(errors_, status_of(tells_code_ ? code : 0));
     finish();
   }
@@ -114,7 +118,9 @@ class Command final : public SpdyPeer, public os::ProgramObserver {
   }
 
   static constexpr std::size_t early_bytes_max = 256 * 1024;
+  static constexpr std::size_t first_output_bytes_max = 1024;
   BeginProgram begin_;
+  Bytes first_output_;  // the runtime's error, if it cannot start the program
   bool tells_code_;
   std::unique_ptr<os::Program> program_;  // once the client has opened its streams
   Bytes early_;                           // before
@@ -150,6 +156,7 @@ class Forward final : public SpdyPeer {
     Bytes early;  // before it was connected
     bool early_end = false;
     std::unique_ptr<os::Operation> connecting;
+    std::unique_ptr<os::Operation> connecting_v6;
     std::unique_ptr<os::Stream> stream;
   };
 
@@ -166,8 +173,12 @@ class Forward final : public SpdyPeer {
     made->id = id;
     made->errors = errors_[request];
     made->connecting =
-        network_.connect({"127.0.0.1", port}, [this, to = made.get(), port](auto stream) mutable {
-          connected(*to, port, std::move(stream));
+        network_.connect({"127.0.0.1", port}, [this, to = made.get(), port](auto v4) {
+          if (v4) return connected(*to, port, std::move(v4));
+          to->connecting_v6 =
+              network_.connect({"::1", port}, [this, to, port, why = v4.error()](auto v6) {
+                connected(*to, port, v6 ? std::move(v6) : std::unexpected(why));
+              });
         });
   }
 

@@ -4,12 +4,14 @@
 
 #include "firmware/kube/values/seconds.h"
 #include "firmware/kubelet/making/bundle.h"
+#include "firmware/kubelet/plugins/message.h"
 #include "firmware/kubelet/probing/backup_pause.h"
 #include "firmware/kubelet/probing/count.h"
 #include "firmware/kubelet/probing/http_get.h"
 #include "platform/async/sync.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
+#include "platform/grpc/channel.h"
 #include "platform/http/network_transport.h"
 #include "platform/json/items.h"
 
@@ -58,7 +60,7 @@ Result<> unknown_port(Checker::Attempt* attempt) {
   return fail(ErrorCode::invalid, "the container has no port of that name");
 }
 
-/// grpc.health.v1.HealthCheckRequest, with gRPC's head.
+/// grpc.health.v1.HealthCheckRequest.
 Bytes health_request(std::string_view service) {
   Bytes message;
   if (!service.empty()) {
@@ -68,9 +70,7 @@ Bytes health_request(std::string_view service) {
     message += static_cast<char>(size);
     message += service;
   }
-  Bytes framed(5, '\0');
-  for (std::size_t i = 0; i < 4; ++i) framed[4 - i] = static_cast<char>(message.size() >> 8 * i);
-  return framed + message;
+  return message;
 }
 
 }  // namespace
@@ -122,7 +122,7 @@ Task<Result<>> Checker::check(const json::Value* action, const CheckedContainer*
 
 Task<Result<>> Checker::check_now(const json::Value* action, const CheckedContainer* container,
                                   Attempt* attempt) {
-  if (json::find(*action, "exec") != nullptr) co_return co_await run(action, container);
+  if (json::find(*action, "exec") != nullptr) co_return co_await run(action, container, attempt);
   if (json::find(*action, "httpGet") != nullptr)
     co_return co_await ask_web(action, container, attempt);
   if (json::find(*action, "grpc") != nullptr) co_return co_await ask_health(action, container);
@@ -138,7 +138,8 @@ Task<Result<>> Checker::check_now(const json::Value* action, const CheckedContai
   co_return Result<>{};
 }
 
-Task<Result<>> Checker::run(const json::Value* action, const CheckedContainer* container) {
+Task<Result<>> Checker::run(const json::Value* action, const CheckedContainer* container,
+                            Attempt* attempt) {
   const std::string& folder = container->folder;
   const std::string process =
       std::format("{}/probe-{:016x}.json", folder, commons_.world.entropy.next());
@@ -154,6 +155,7 @@ Task<Result<>> Checker::run(const json::Value* action, const CheckedContainer* c
   Result<int> code = program ? co_await listening.ended : std::unexpected(program.error());
   std::ignore = co_await commons_.on_lane([&] { return commons_.ground.remove_tree(process); });
   if (!code) co_return std::unexpected(code.error());
+  attempt->is_inconclusive = !(*program)->was_started();
   if (container->is_hook && trim(listening.said).empty())
     listening.said = std::format("exit code {}", *code);
   if (*code != 0) co_return fail(ErrorCode::invalid, to_utf8(trim(listening.said)));
@@ -172,7 +174,7 @@ Task<Result<>> Checker::ask_web(const json::Value* action, const CheckedContaine
       commons_.world,
       probe_url(host.empty() ? container->ip : std::string(host), number,
                 json::get_string(get, "scheme") == "HTTPS", json::get_string(get, "path")),
-      &get, container->is_hook ? "kube-lifecycle/1.36" : "kube-probe/1.36", &response);
+      &get, container->is_hook, &response);
   if (container->is_hook && response.status != 0) co_return Result<>{};
   attempt->is_inconclusive = !received && response.status != 0;
   CO_TRY(received);
@@ -193,16 +195,19 @@ Task<Result<>> Checker::ask_health(const json::Value* action, const CheckedConta
       {.host = container->ip,
        .port = static_cast<std::uint16_t>(json::get_int(*action, "grpc", "port").value_or(0)),
        .http2_without_tls = true});
-  http::RequestHead head{.method = "POST",
-                         .path = "/grpc.health.v1.Health/Check",
-                         .headers = {{"content-type", "application/grpc"}, {"te", "trailers"}}};
-  auto answer = co_await http::fetch(transport, std::move(head),
-                                     health_request(json::get_string(*action, "grpc", "service")),
-                                     body_bytes_max);
+  grpc::Channel channel(world.clock, transport, {.message_bytes_max = body_bytes_max});
+  const auto reply = co_await channel.unary(
+      "/grpc.health.v1.Health/Check", health_request(json::get_string(*action, "grpc", "service")));
   co_await transport.drain();
-  if (!answer) co_return std::unexpected(answer.error());
-  // {status: SERVING}
-  if (answer->body.ends_with(BytesView("\x08\x01", 2))) co_return Result<>{};
+  if ((co_await async::current_scope()).cancelled())
+    co_return fail(ErrorCode::cancelled, "cancelled");
+  if (!reply) {
+    co_return fail(ErrorCode::unavailable,
+                   std::format("error: health rpc probe failed: rpc error: code = {} desc = {}",
+                               grpc::name_of(reply.error().code), to_utf8(reply.error().message)));
+  }
+  constexpr std::uint64_t serving = 1;
+  if (CO_TRY(PluginMessage::parse(*reply)).field(1).value == serving) co_return Result<>{};
   co_return fail(ErrorCode::invalid, "service unhealthy");
 }
 

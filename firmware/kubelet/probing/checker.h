@@ -33,7 +33,8 @@ class Checker {
  private:
   Task<Result<>> check_now(const json::Value* action, const CheckedContainer* container,
                            Attempt* attempt);
-  Task<Result<>> run(const json::Value* action, const CheckedContainer* container);
+  Task<Result<>> run(const json::Value* action, const CheckedContainer* container,
+                     Attempt* attempt);
   Task<Result<>> ask_web(const json::Value* action, const CheckedContainer* container,
                          Attempt* attempt);
   Task<Result<>> ask_health(const json::Value* action, const CheckedContainer* container);

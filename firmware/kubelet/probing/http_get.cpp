@@ -48,7 +48,7 @@ std::string canonical_header_name(std::string_view name) {
 
 /// `host` replaces that of the URL, if it is not empty.
 Bytes request_text(const https::Url& url, std::string_view host, const json::Value& action,
-                   std::string_view user_agent, std::string_view referer) {
+                   std::string_view user_agent, std::string_view referer, bool has_lost_tls) {
   std::multimap<std::string, std::string_view> headers;
   for (const json::Value& header : json::items_of(action, "httpHeaders"))
     headers.emplace(canonical_header_name(json::get_string(header, "name")),
@@ -61,6 +61,7 @@ Bytes request_text(const https::Url& url, std::string_view host, const json::Val
   http::v1::append_field(text, "Host", host.empty() ? https::host_header(url) : std::string(host));
   if (const std::string_view agent = first("User-Agent", user_agent); !agent.empty())
     http::v1::append_field(text, "User-Agent", agent);
+  if (has_lost_tls) headers.erase("Authorization");
   if (!headers.contains("Accept")) headers.emplace("Accept", "*/*");
   if (first("Accept", "").empty()) headers.erase("Accept");
   if (!headers.contains("Referer") && !referer.empty()) headers.emplace("Referer", referer);
@@ -189,20 +190,33 @@ class ProbeConnection final : os::StreamObserver, http::v1::ParserSink {
   std::unique_ptr<os::Stream> stream_;
 };
 
-Task<Result<std::unique_ptr<os::Stream>>> connect_for_probe(os::World world,
-                                                            const https::Url* url) {
+/// With `may_fall_back`, a failed handshake turns `url` into a plain one.
+Task<Result<std::unique_ptr<os::Stream>>> connect_for_probe(os::World world, https::Url* url,
+                                                            bool may_fall_back) {
   auto stream = CO_TRY(co_await connect_to_host(world, url->host, url->port));
   if (!url->tls) co_return stream;
   auto anybody = CO_TRY(tls::Context::open(
       tls::Context::Side::client, {.peers = tls::PeerCertificates::none, .alpn = {"http/1.1"}},
       world.entropy));
-  co_return co_await tls::connect(world, anybody, std::move(stream), url->host);
+  auto secured = co_await tls::connect(world, anybody, std::move(stream), url->host);
+  if (secured || !may_fall_back || secured.error() == ErrorCode::cancelled) co_return secured;
+  url->tls = false;
+  co_return co_await connect_to_host(world, url->host, url->port);
 }
 
 std::string_view own_host_header(const json::Value& action) {
   for (const json::Value& header : json::items_of(action, "httpHeaders"))
     if (lower(json::get_string(header, "name")) == "host") return json::get_string(header, "value");
   return {};
+}
+
+/// "http://anna:word@host/" becomes "http://host/".
+std::string without_user(std::string location) {
+  const std::size_t slashes = location.find("//");
+  if (slashes == std::string::npos || slashes != location.find_first_of("/?#")) return location;
+  const std::size_t at = location.rfind('@', location.find_first_of("/?#", slashes + 2));
+  if (at != std::string::npos && at > slashes) location.erase(slashes + 2, at - slashes - 1);
+  return location;
 }
 
 bool is_redirect(const ProbeHead& head) {
@@ -215,12 +229,18 @@ bool is_redirect(const ProbeHead& head) {
 https::Url probe_url(std::string host, std::uint16_t port, bool tls, std::string_view path) {
   constexpr std::string_view in_any_path = "-._~/$&+,:;=@";
   https::Url url{.host = std::move(host), .port = port, .tls = tls, .has_port = true};
-  const std::string_view target = path.substr(0, path.find('#'));
+  std::string_view target = path.substr(0, path.find('#'));
+  // The path is read as a URL, whose scheme and host are replaced.
+  if (const std::size_t slashes = target.find("//");
+      slashes != std::string_view::npos && slashes == target.find_first_of("/?") &&
+      (slashes == 0 || target[slashes - 1] == ':') && !target.starts_with("///"))
+    target.remove_prefix(std::min(target.find_first_of("/?", slashes + 2), target.size()));
   const std::string_view raw = target.substr(0, target.find('?'));
   if (const auto decoded = http::percent_decode(raw, false)) {
     const bool is_escaped = escape_except(raw, "-._~/$&+,:;=@!'()*[]%") == raw;
     url.path = is_escaped ? std::string(raw) : escape_except(*decoded, in_any_path);
     url.query = target.substr(std::min(raw.size() + 1, target.size()));
+    if (url.query.empty() && raw.size() < target.size()) url.path += '?';
   } else {
     url.path = escape_except(path, in_any_path);
   }
@@ -240,18 +260,22 @@ Task<Result<std::unique_ptr<os::Stream>>> connect_to_host(os::World world, std::
   co_return stream;
 }
 
-Task<Result<>> http_get(os::World world, https::Url url, const json::Value* action,
-                        std::string_view user_agent, HttpGetResponse* response) {
+Task<Result<>> http_get(os::World world, https::Url url, const json::Value* action, bool is_hook,
+                        HttpGetResponse* response) {
   if (json::items_of(*action, "httpHeaders").size() > probe_headers_max)
     co_return fail(ErrorCode::too_large,
                    std::format("more than {} httpHeaders", probe_headers_max));
   std::string_view host = own_host_header(*action);
+  const std::string_view user_agent = is_hook ? "kube-lifecycle/1.36" : "kube-probe/1.36";
+  const bool wants_tls = url.tls;
   std::string referer;
   for (int requests = 1;; ++requests) {
-    ProbeConnection connection(CO_TRY(co_await connect_for_probe(world, &url)),
-                               request_text(url, host, *action, user_agent, referer));
+    auto stream = CO_TRY(co_await connect_for_probe(world, &url, is_hook));
+    ProbeConnection connection(
+        std::move(stream),
+        request_text(url, host, *action, user_agent, referer, is_hook && wants_tls && !url.tls));
     const ProbeHead head = CO_TRY(co_await connection.read_head());
-    const Result<https::Url> next = https::resolve_reference(url, head.location);
+    const Result<https::Url> next = https::resolve_reference(url, without_user(head.location));
     if (!is_redirect(head) || !next || next->host != url.host) {
       response->status = head.status;
       co_return co_await connection.read_body(&head, &response->body);

@@ -22,8 +22,9 @@ https::Url probe_url(std::string host, std::uint16_t port, bool tls, std::string
 Task<Result<std::unique_ptr<os::Stream>>> connect_to_host(os::World world, std::string host,
                                                           std::uint16_t port);
 
-/// Follows the redirects that keep the host. `action` is the field httpGet, for its headers.
-Task<Result<>> http_get(os::World world, https::Url url, const json::Value* action,
-                        std::string_view user_agent, HttpGetResponse* response);
+/// Follows the redirects that keep the host. `action` is the field httpGet, for its headers. A hook
+/// whose TLS handshake fails is sent by plain HTTP, without an Authorization header.
+Task<Result<>> http_get(os::World world, https::Url url, const json::Value* action, bool is_hook,
+                        HttpGetResponse* response);
 
 }  // namespace tripod::kubelet

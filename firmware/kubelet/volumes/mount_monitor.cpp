@@ -7,6 +7,7 @@
 #include "firmware/kubelet/volumes/jobs.h"
 #include "firmware/protocol/faults.h"
 #include "platform/async/child_scope.h"
+#include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
@@ -82,8 +83,8 @@ Task<void> MountMonitor::check_mounts(std::vector<os::RemoteMount> mounts) {
   for (const auto& [pod, mount] : uses) {
     const std::string key = kube::key_of(*pod);
     if (!silent.contains(mount->device) || !reported_pods_.insert(key).second) continue;
-    const std::string why = std::format("the {} mount at {} does not answer",
-                                        printable(mount->type), printable(mount->point));
+    const std::string why = std::format("the {} mount at {} does not answer", to_utf8(mount->type),
+                                        to_utf8(mount->point));
     commons_.log.set_fault(protocol::faults::stalled_mount, why, "pod " + key);
     if (!before.contains(key))
       commons_.note(*pod, kube::EventType::warning, "MountNotAnswering", why);

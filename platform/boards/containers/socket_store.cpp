@@ -218,8 +218,8 @@ Result<std::unique_ptr<os::Listener>> StoredListeners::listen_tcp(const os::Addr
                                                                   os::Network::Accept accept) {
   auto tcp = std::make_unique<StoredTcpListener>();
   tcp->stored = TRY(StoredSocket::open(loop_, folder_, address, SOCK_STREAM));
-  tcp->listener =
-      TRY(linux_os::TcpNetwork(loop_).adopt(TRY(tcp->stored->duplicate()), std::move(accept)));
+  linux_os::Descriptor socket = TRY(tcp->stored->duplicate());
+  tcp->listener = TRY(linux_os::TcpNetwork(loop_).adopt(std::move(socket), std::move(accept)));
   return tcp;
 }
 
