@@ -576,8 +576,8 @@ Task<void> PodWorker::stop(std::string container, std::string why, Duration grac
   co_await settle();
 }
 
-/// All hooks begin at once (KEP-753). Sidecars get their signal last, in the opposite order of their
-/// start.
+/// All hooks begin at once (KEP-753). Sidecars get their signal last, in the opposite order of
+/// their start.
 Task<void> PodWorker::stop_all() {
   async::ScopeCore& scope = co_await async::current_scope();
   const kube::ObjectPtr pod = pod_;

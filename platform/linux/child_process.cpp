@@ -68,7 +68,7 @@ Result<> insert_relay(std::array<Ends, 3>& ends, Relay& relay) {
   return {};
 }
 
-/// In the child. The relay is in its process group, but no child of it: crun waits for all of those.
+/// In the child. The relay is in its process group, but not its child: crun would wait for it.
 void start_relay(const Relay& relay) {
   if (const pid_t between = fork(); between != 0) {
     int status = 1;

@@ -32,6 +32,20 @@ def check_other_pods(t, name_space, name):
     assert [each["status"] for each in t.get(node)["status"]["conditions"] if each["type"] == "Ready"] == ["True"]
 
 
+def test_a_container_that_holds_the_lock_of_its_output(t):
+    """BusyBox's cat calls sendfile(2), which holds the pipe's lock while it waits for the socket."""
+    name_space = fresh_namespace(t)
+
+    def holding(port):
+        return f"(echo line; sleep 1000) | nc -l -p {port} & sleep 1; exec nc 127.0.0.1 {port} -e sh -c 'exec cat >&2'"
+    apply(t, name_space, pod("bystander", "echo up; exec sleep 1000"), pod("holder", holding(7)))
+    wait_phase(t, name_space, "holder", "Running")
+    t.cleanups.enter_context(t.kubectl_background("exec", "-n", name_space, "holder", "--", "sh", "-c", holding(8)))
+    t.eventually("both wait for their sockets", lambda: t.kubectl("exec", "-n", name_space, "holder", "--", "pidof", "cat").out.count(" ") == 1)
+    check_other_pods(t, name_space, "other")
+    delete(t, name_space, "holder", "bystander")
+
+
 def test_other_pods_start_stop_log_and_exec(t):
     name_space = fresh_namespace(t)
     start_driver(t)

@@ -7,7 +7,7 @@
 
 namespace tripod::kubelet {
 
-/// `folder` need not exist, but the one above it must. Whatever is mounted at `folder` stays hidden.
+/// `folder` need not exist, but the one above it must. A mount at `folder` stays hidden.
 inline Result<os::BareFolder> open_own_folder(os::PodGround& ground, const std::string& folder) {
   const std::size_t slash = folder.rfind('/');
   os::BareFolder own = TRY(ground.without_mounts(folder.substr(0, slash)));
