@@ -188,13 +188,23 @@ def wait_until_ready(t: Harness, api: Api, node: Node) -> None:
         (c["type"], c["status"]) == ("Ready", "True") for c in api.must("GET", f"/api/v1/nodes/{node.name}")["status"]["conditions"]), 120)
 
 
-@contextlib.contextmanager
-def control_plane(image: image_files.Image, others: dict[str, image_files.Image] | None = None) -> Iterator[Harness]:
-    """One board without pods, and a registry. The caller runs under UNSHARE."""
+def prepare_namespaces() -> None:
+    """Hides the machine's own state, and adds the node's address. The caller has the namespaces of UNSHARE."""
     for point in ("/run", "/var/log", "/var/lib", "/dev/shm"):
         run(["mount", "-t", "tmpfs", "none", point])
     pod_lab.ip("link", "set", "lo", "up")
     pod_lab.ip("address", "add", f"{NODE_IP}/32", "dev", "lo")
+
+
+def prepare_cluster(t: Harness) -> None:
+    t.eventually("pods may be made", lambda: t.api(1).must("GET", "/api/v1/namespaces/default/serviceaccounts/default"), 60)
+    t.kubectl("create", "clusterrolebinding", "node-network", "--clusterrole=tripod:node-network", "--group=system:nodes")
+
+
+@contextlib.contextmanager
+def control_plane(image: image_files.Image, others: dict[str, image_files.Image] | None = None) -> Iterator[Harness]:
+    """One board without pods, and a registry. The caller runs under UNSHARE."""
+    prepare_namespaces()
     with tempfile.TemporaryDirectory(prefix="tripod-bench-") as folder, pod_lab.Registry(image, others):
         cluster = pod_lab.PodCluster(Path(folder) / "cluster", ["127.0.0.11"])
         t = Harness(cluster, folder)
@@ -202,8 +212,7 @@ def control_plane(image: image_files.Image, others: dict[str, image_files.Image]
             cluster.prepare()
             cluster.start()
             cluster.wait_ready()
-            t.eventually("pods may be made", lambda: t.api(1).must("GET", "/api/v1/namespaces/default/serviceaccounts/default"), 60)
-            t.kubectl("create", "clusterrolebinding", "node-network", "--clusterrole=tripod:node-network", "--group=system:nodes")
+            prepare_cluster(t)
             yield t
         except Exception:
             print(*(f"--- {log.name}\n{log.read_text()[-3000:]}" for log in Path(folder).glob("*.log")), sep="\n", file=sys.stderr)
