@@ -1,13 +1,16 @@
 """Commands that would hurt the cluster, and the remedies that their refusals name. The tests build on each other."""
 
 import base64
+import contextlib
 import json
 import os
 import pty
 import re
 import shutil
+import ssl
 import subprocess
 
+from harness import Api, run
 from managed_lab import Place, files_of
 
 PLACE, CLUSTER, LONG, SECONDS_MAX = Place(), False, True, 480
@@ -28,6 +31,17 @@ def test_adopt_warns_of_a_setting_for_cards(t):
     lab.write_data()
     assert re.findall(r"(board-\d) is not a card, and ignores (.*)\. Configure", done.err) == [
         (f"board-{number}", "board.ntp-servers") for number in (1, 2, 3)], done
+
+
+def test_a_certificate_without_a_common_name_manages_nothing(t):
+    pki, key, request, certificate = t.cluster.home / "pki", t.folder / "key", t.folder / "request", t.folder / "certificate"
+    for subject, wanted in (("/O=system:masters/CN=anna", 200), ("/O=system:masters", 403)):
+        run(["openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", subject, "-keyout", key, "-out", request])
+        run(["openssl", "x509", "-req", "-in", request, "-CA", pki / "ca.crt", "-CAkey", pki / "ca.key", "-set_serial", "7", "-out", certificate])
+        context = ssl.create_default_context(cafile=pki / "ca.crt")
+        context.load_cert_chain(certificate, key)
+        with contextlib.closing(Api(context, t.cluster.address(1), 6445)) as api:
+            assert api.get("/v1/status")[0] == wanted, subject
 
 
 def test_a_repeated_flag_is_not_dropped(t):

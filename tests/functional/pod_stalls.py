@@ -4,18 +4,12 @@ tests/qemu/boards_stalls.py does the same with NFS."""
 import json
 
 import stalled_mounts
-from harness import run, tripod_cluster
-from pod_features import DRIVER, PATIENCE as TIMEOUT, delete, logs, mounts_of_pods, restart_server, start_driver
+from harness import run
+from pod_features import DRIVER, PATIENCE as TIMEOUT, delete, events, logs, mounts_of_pods, restart_server, start_driver
 from pod_lab import IMAGE, apply, fresh_namespace, pod, wait_phase
 from pod_volumes import BoardWithVolumes, with_volume
 
 PLACE = BoardWithVolumes(1, peers=("python-grpc",))
-
-
-def stalled_pods(t):
-    """The texts of the problems that `tripod status` shows."""
-    done = run([tripod_cluster.program("tripod"), "status", "-o", "json", "--kubeconfig", t.cluster.board(1).kubeconfig], check=False)
-    return [json.dumps(each) for each in done.json()["problems"] if each["id"] == "MountNotAnswering"]
 
 
 def check_other_pods(t, name_space, name):
@@ -49,20 +43,21 @@ def test_a_container_that_holds_the_lock_of_its_output(t):
 def test_other_pods_start_stop_log_and_exec(t):
     name_space = fresh_namespace(t)
     start_driver(t)
+    # Should the node hang, the end of the FUSE servers frees it.
+    t.cleanups.callback(run, ["pkill", "-KILL", "-f", f"^sh -c .*; : {name_space};"], check=False)
     volumes = stalled_mounts.sources("mounter", t.cluster.folder / "host") | {"csi": {"csi": {"driver": DRIVER}}}
     apply(t, name_space, pod("bystander", "echo up; exec sleep 1000"), *stalled_mounts.objects("mounter"),
           {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": DRIVER}, "spec": {"volumeLifecycleModes": ["Ephemeral"]}},
-          stalled_mounts.mounter("mounter", IMAGE, volumes))
+          stalled_mounts.mounter("mounter", IMAGE, volumes, then=f": {name_space}"))
     t.eventually("all mounts are there", lambda: "stalled" in logs(t, name_space, "mounter", "-c", "main"), TIMEOUT)
     # The node writes the volumes' files again.
-    for kind, change in (("configmap", {"data": {"key": "2"}}), ("secret", {"stringData": {"key": "2"}}), ("pod", {"metadata": {"labels": {"a": "b"}}})):
+    for kind, change in {"cm": {"data": {"key": "2"}}, "secret": {"stringData": {"key": "2"}}, "pod": {"metadata": {"labels": {"a": "b"}}}}.items():
         t.kubectl("patch", "-n", name_space, kind, "mounter", "-p", json.dumps(change))
     check_other_pods(t, name_space, "before")
     restart_server(t)
     t.eventually("the node answers", lambda: logs(t, name_space, "bystander"))
     check_other_pods(t, name_space, "after")
-    problem, = t.eventually("the problem is shown", lambda: stalled_pods(t), TIMEOUT, 3)
-    assert f"{name_space}/mounter" in problem and "fuse" in problem, problem
+    t.eventually("the pod is named", lambda: "MountNotAnswering" in events(t, name_space, "mounter"), TIMEOUT, 3)
+    assert "MountNotAnswering" not in events(t, name_space, "bystander")
     delete(t, name_space, "mounter", "bystander")
     assert not [point for point in mounts_of_pods(t) if "/pods/" in point]
-    t.eventually("the problem has ended", lambda: not stalled_pods(t), TIMEOUT, 3)

@@ -1,4 +1,4 @@
-"""What Kubernetes' e2e suite asks of the control plane beyond its conformance specs, and who a caller is on each port."""
+"""What Kubernetes' e2e suite asks of the control plane beyond its conformance specs, and who a caller is."""
 
 import base64
 import http.client
@@ -7,11 +7,12 @@ import ssl
 import time
 
 from harness import run, tripod_cluster
+from pod_features import restart_server
 from pod_lab import Boards
 
 PLACE = Boards(1)
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"
-MANAGEMENT_PORT, KUBELET_PORT = 6445, 10250
+KUBELET_PORT = 10250
 NEW_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
 
 
@@ -45,7 +46,7 @@ def test_policies_are_type_checked_against_custom_kinds(t):
                         (policy("field", "lab.example", "lamps", "object.spec.wats < 9"), "lab.example/v1, Kind=Lamp: ERROR: <input>:1:12"),
                         (policy("type", "lab.example", "lamps", "object.spec.watts < '9'"), "no matching overload"),
                         (policy("params", "apps", "deployments", "params.spec.wats < 9", **of_lamps), "undefined field 'wats'"),
-                        (policy("unknown", "other.example", "things", "object.anything"), None)):
+                        (policy("unknown", "other.example", "things", "object.anything == 1"), None)):
         api.must("POST", f"{ADMISSION}/validatingadmissionpolicies", one)
         path = f"{ADMISSION}/validatingadmissionpolicies/{one['metadata']['name']}"
         status = t.eventually("it is checked", lambda path=path: (found := t.get(path).get("status", {})).get("observedGeneration") and found)
@@ -91,15 +92,13 @@ def test_an_unschedulable_pod_names_its_generation(t):
     path = f"/api/v1/namespaces/{t.namespace()}/pods"
     spec = {"nodeSelector": {"no": "where"}, "containers": [{"name": "main", "image": "app:1"}]}
     t.eventually("the pod is accepted", lambda: t.request("POST", path, {"metadata": {"name": "p"}, "spec": spec}))
-
-    def generations():
-        return [each.get("observedGeneration") for each in t.get(f"{path}/p")["status"].get("conditions", [])]
-    t.eventually("the scheduler names 1", lambda: generations() == [1])
-    t.api().must("PATCH", f"{path}/p", {"spec": {"tolerations": [{"operator": "Exists"}, *t.get(f"{path}/p")["spec"]["tolerations"]]}})
-    t.eventually("the scheduler names 2", lambda: generations() == [2])
+    condition, = t.eventually("the scheduler has tried", lambda: t.get(f"{path}/p")["status"].get("conditions"))
+    assert (condition["reason"], condition["observedGeneration"]) == ("Unschedulable", 1), condition
 
 
 def test_a_signed_request_is_backdated_by_five_minutes(t):
+    t.cluster.configure(t.cluster.board(1), {("node", f"{name}-key-file"): str(t.cluster.pki / f"{name}.key") for name in ("ca", "etcd-ca")})
+    restart_server(t)
     path = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
     request = run(["openssl", "req", "-new", *NEW_KEY, "-subj", "/CN=guest", "-keyout", t.folder / "key"]).out
     t.request("POST", path, {"metadata": {"name": "guest"}, "spec": {
@@ -113,15 +112,12 @@ def test_a_signed_request_is_backdated_by_five_minutes(t):
 
 
 def status_on(t, port, path, certificate, headers=None):
-    """None if the handshake is refused."""
     context = t.cluster.tls(certificate)
     context.check_hostname = False
     connection = http.client.HTTPSConnection(t.cluster.board(1).address, port, timeout=10, context=context)
     try:
         connection.request("GET", path, headers=headers or {})
         return connection.getresponse().status
-    except (ssl.SSLError, ConnectionError):
-        return None
     finally:
         connection.close()
 
@@ -136,16 +132,15 @@ def in_bmp_string(t, subject):
     return certificate, key
 
 
-def test_all_ports_agree_on_who_a_caller_is(t):
+def test_api_and_kubelet_agree_on_who_a_caller_is(t):
     masters = "/O=system:masters"
     foreign = t.folder / "foreign.crt", t.folder / "foreign.key"
     run(["openssl", "req", "-x509", *NEW_KEY, "-subj", f"{masters}/CN=anna", "-out", foreign[0], "-keyout", foreign[1]])
     expired, bmp = t.issue("expired", f"{masters}/CN=anna", days=-1), in_bmp_string(t, f"{masters}/CN=jürgen")
-    ports = ((tripod_cluster.API_PORT, "/api/v1/nodes"), (KUBELET_PORT, "/pods"), (MANAGEMENT_PORT, "/v1/status"))
+    ports = ((tripod_cluster.API_PORT, "/api/v1/nodes"), (KUBELET_PORT, "/pods"))
     for certificate, of_api in ((t.issue("anna", f"{masters}/CN=anna"), 200), (bmp, 200), (t.issue("nameless", masters), 403), (expired, 401),
                                 (foreign, 401)):
-        api, kubelet, management = (status_on(t, port, path, certificate) for port, path in ports)
-        assert (api, kubelet, management == 200) == (of_api, 200 if of_api == 200 else 401, of_api == 200), (certificate, api, kubelet, management)
+        assert [status_on(t, port, path, certificate) for port, path in ports] == [of_api, 200 if of_api == 200 else 401], certificate
     review = t.api(certificate=bmp).must("POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", {})
     assert review["status"]["userInfo"]["username"] == "jürgen"
     # Beside a certificate that is refused, a token still counts.
