@@ -77,7 +77,7 @@ double memory_request_of(const json::Value& pod, const json::Value& container) {
 json::Object make_resources(const json::Value& pod, const json::Value& container) {
   const std::int64_t limit = cpu_milli(limit_of(pod, container, "cpu"));
   std::int64_t request = cpu_milli(amount(container, "requests", "cpu"));
-  if (request == 0) request = limit;
+  if (json::find(container, "resources", "requests", "cpu") == nullptr) request = limit;
   json::Object cpu;
   cpu["shares"] = std::clamp(request * 1024 / 1000, shares_min, shares_max);
   if (limit > 0) {
@@ -138,6 +138,7 @@ os::GroupLimits pod_limits(const json::Value& pod, const Options& options,
                              cpu_milli(requests["cpu"]) * 1024 / 1000, shares_min, shares_max)),
                          .memory_bytes = static_cast<std::uint64_t>(most["memory"].value()),
                          .processes = std::min(machine.threads_max / 4, pod_processes_max)};
+  if (json::get_string(pod, "status", "qosClass") == "BestEffort") limits.cpu_shares = shares_min;
   if (options.pod_max_pids > 0) limits.processes = static_cast<std::uint64_t>(options.pod_max_pids);
   if (const std::int64_t milli = cpu_milli(most["cpu"]); milli > 0)
     limits.cpu_quota_us = static_cast<std::uint64_t>(quota_us(milli));
