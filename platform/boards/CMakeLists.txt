@@ -3,6 +3,7 @@ tripod_library(boards COLD
           containers/log_lines.cpp containers/namespaces.cpp containers/pod_ground.cpp containers/runtime.cpp
           backup/folder_records.cpp backup/sparse_writer.cpp
           containers/output_reader.cpp
+          containers/console_socket.cpp containers/descriptor_passing.cpp containers/terminal_exec.cpp
           containers/ending.cpp containers/measures.cpp containers/mounts.cpp containers/volume_processes.cpp
           containers/host_paths.cpp containers/unix_listener.cpp containers/volume_folders.cpp
           containers/socket_store.cpp containers/volume_clone.cpp backup/local_folder.cpp backup/sandbox.cpp

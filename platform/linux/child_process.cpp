@@ -178,7 +178,7 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, const Opti
     child->output_ = adopt(loop, ends[0].ours);
     return child;
   }
-  if (!options.companion_file.empty()) {
+  if (!options.companion_file.empty() && !options.spares_descendants) {
     child->ancestor_ = {.pid = id, .outputs = {output_name(streams[1]), output_name(streams[2])}};
   }
   if (options.input) child->input_ = adopt(loop, ends[0].ours);

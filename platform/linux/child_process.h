@@ -32,6 +32,8 @@ class ChildProcess {
     /// "NAME=value". With any, it has these alone; else those of this program.
     std::vector<std::string> environment = {};
     bool ends_with_parent = false;
+    /// What the companion has started stays, as with a terminal.
+    bool spares_descendants = false;
     /// A command that calls run_stream_relay(), for a program whose pipes must not be touched here.
     /// Its first word is a path. A terminal needs none.
     std::vector<std::string> relay = {};

@@ -15,6 +15,7 @@
 #include "platform/boards/containers/keeper.h"
 #include "platform/boards/containers/namespaces.h"
 #include "platform/boards/containers/runtime.h"
+#include "platform/boards/containers/terminal_exec.h"
 #include "platform/boards/containers/unix_listener.h"
 #include "platform/boards/system/files.h"
 #include "platform/linux/local_program.h"
@@ -320,9 +321,12 @@ Result<std::unique_ptr<os::Program>> Crun::execute(const std::string& folder,
   options.arguments = runtime_command(
       {"exec", "--process=" + process, "--pid-file=" + options.companion_file, id_of(folder)});
   options.hidden_mount = hidden_groups_;
+  if (terminal) {
+    std::string socket = std::format("{}/console-{}-{}", folder_, ::getpid(), ++consoles_);
+    return exec_on_terminal(loop_, std::move(options), std::move(socket), observer);
+  }
   options.relay = relay_;
   options.input = input;
-  options.terminal = terminal;
   std::unique_ptr<os::Program> started =
       TRY(linux_os::LocalProgram::start(loop_, options, observer));
   return started;

@@ -72,6 +72,7 @@ class Crun final : public os::Containers {
   std::unique_ptr<os::Operation> again_;
   std::unique_ptr<os::Operation> pause_check_;
   int tries_ = 0;
+  std::uint64_t consoles_ = 0;
   std::list<std::unique_ptr<Command>> commands_;
 };
 

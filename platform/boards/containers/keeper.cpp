@@ -17,6 +17,7 @@
 #include <set>
 
 #include "platform/base/text.h"
+#include "platform/boards/containers/console_socket.h"
 #include "platform/boards/containers/frames.h"
 #include "platform/boards/containers/groups.h"
 #include "platform/boards/containers/log_file.h"
@@ -37,7 +38,6 @@ constexpr int last_pieces_max = 64;  // a mebibyte: what pipes may hold
 constexpr Duration read_timeout = std::chrono::milliseconds(5);
 constexpr Duration pending_read_interval = std::chrono::milliseconds(20);
 constexpr Duration last_read_timeout = std::chrono::seconds(2);
-constexpr Duration terminal_pause = std::chrono::milliseconds(10);
 constexpr std::string_view unknown = "unknown";
 constexpr std::string_view not_started = "128";
 constexpr int code_tries_max = 20;
@@ -108,12 +108,11 @@ std::optional<int> exit_code_of(int process) {
 }
 
 [[noreturn]] void become(char* const* arguments, const std::array<Descriptor, 3>& ends,
-                         bool terminal, const std::string& hidden, int keeper) {
+                         const std::string& hidden, int keeper) {
   // The next keeper must not find a runtime at work that it does not know of.
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (::getppid() != keeper) ::_exit(1);
   ::setsid();
-  if (terminal) ::ioctl(ends[0].get(), TIOCSCTTY, 0);
   for (int i = 0; i < 3; ++i) ::dup2(ends[static_cast<std::size_t>(i)].get(), i);
   ::signal(SIGPIPE, SIG_DFL);
   sigset_t none;
@@ -159,6 +158,11 @@ struct Keeper::Kept final : os::StreamObserver {
   Kept(linux_os::Loop& own_loop, std::string own_folder, LogFile own_log, std::string_view given)
       : loop(own_loop), folder(std::move(own_folder)), log(std::move(own_log)), flags(given) {}
   bool has(char flag) const { return flags.contains(flag); }
+  void adopt_input(Descriptor file) {
+    input = linux_os::adopt_stream(loop, file.release());
+    input->start(*this);
+    input->set_reading(false);
+  }
   void end_input() {
     input_ends = true;
     if (input && input->queued_bytes() == 0) input.reset();
@@ -173,13 +177,14 @@ struct Keeper::Kept final : os::StreamObserver {
   std::string folder;
   LogFile log;
   std::string flags;
-  int runtime = 0;  // while it starts the container; for as long as that runs on a terminal
+  int runtime = 0;  // while it starts the container
   int process = 0;  // the container's first, once its program runs
   Stage stage = Stage::creating;
   int beginnings = 0;
   int early_signal = 0;  // came before the program ran
   Source output{false};
   Source errors{true};
+  std::unique_ptr<ConsoleSocket> console;  // until the terminal has come
   std::unique_ptr<os::Stream> input;
   bool input_ends = false;  // once everything is written
   std::unique_ptr<os::Operation> input_end;
@@ -238,13 +243,11 @@ class Keeper::Connection final : public os::StreamObserver {
       linux_os::resize_terminal(kept.output.file->descriptor(),
                                 to_number<unsigned short>(words[0]).value_or(80),
                                 to_number<unsigned short>(words[1]).value_or(24));
-    } else if (!kept.input || !kept.has('i')) {
-      return;  // a terminal alone takes no input
-    } else if (frame.kind == FrameKind::input) {
+    } else if (kept.input && frame.kind == FrameKind::input) {
       has_written = true;
       kept.input->write(Bytes(frame.content));
       if (kept.input->queued_bytes() > queue_bytes_max) set_reading(false);
-    } else if (frame.kind == FrameKind::end_of_input) {
+    } else if (kept.input && frame.kind == FrameKind::end_of_input) {
       // Without stdinOnce the input stays open for the next client, and only this session ends.
       if (!kept.has('o')) return send(FrameKind::ended, "");
       kept.has('t') ? kept.input->write("\x04") : kept.end_input();
@@ -418,36 +421,37 @@ void Keeper::obey(Connection& asker, const Words& words) {
 }
 
 Result<> Keeper::open_streams(Kept& kept, std::array<Descriptor, 3>& ends) {
+  for (auto [source, name, end] :
+       {std::tuple(&kept.output, "out", &ends[1]), std::tuple(&kept.errors, "err", &ends[2])}) {
+    const std::string path = std::format("{}/{}", kept.folder, name);
+    TRY(make_pipe(path));
+    source->file.emplace(TRY(open_file(path, O_RDONLY | O_NONBLOCK)));
+    // It reads, too: so nothing breaks while there is no keeper.
+    *end = TRY(open_file(path, O_RDWR));
+  }
+  kept.console.reset();
   if (kept.has('t')) {
-    linux_os::Terminal terminal = TRY(linux_os::open_terminal());
-    const int ours = kept.output.file.emplace(Descriptor(terminal.ours.release())).descriptor();
-    ::fcntl(ours, F_SETFL, O_RDWR | O_NONBLOCK);
-    for (Descriptor& end : ends)
-      end = Descriptor(::fcntl(terminal.programs.get(), F_DUPFD_CLOEXEC, 3));
-    kept.input = linux_os::adopt_stream(loop_, ::fcntl(ours, F_DUPFD_CLOEXEC, 3));
-  } else {
-    for (auto [source, name, end] :
-         {std::tuple(&kept.output, "out", &ends[1]), std::tuple(&kept.errors, "err", &ends[2])}) {
-      const std::string path = std::format("{}/{}", kept.folder, name);
-      TRY(make_pipe(path));
-      source->file.emplace(TRY(open_file(path, O_RDONLY | O_NONBLOCK)));
-      // It reads, too: so nothing breaks while there is no keeper.
-      *end = TRY(open_file(path, O_RDWR));
-    }
-    if (kept.has('i')) {
-      const std::string path = kept.folder + "/in";
-      TRY(make_pipe(path));
-      Descriptor ours = TRY(open_file(path, O_RDWR | O_NONBLOCK));
-      ends[0] = TRY(open_file(path, O_RDONLY));
-      kept.input = linux_os::adopt_stream(loop_, ours.release());
-    } else {
-      ends[0] = TRY(open_file("/dev/null", O_RDONLY));
-    }
+    kept.console =
+        TRY(ConsoleSocket::listen(std::format("{}/console-{:.12}", folder_, id_of(kept.folder))));
   }
-  if (kept.input) {
-    kept.input->start(kept);
-    kept.input->set_reading(false);
+  if (kept.has('t') || !kept.has('i')) {
+    ends[0] = TRY(open_file("/dev/null", O_RDONLY));
+    return {};
   }
+  const std::string path = kept.folder + "/in";
+  TRY(make_pipe(path));
+  Descriptor ours = TRY(open_file(path, O_RDWR | O_NONBLOCK));
+  ends[0] = TRY(open_file(path, O_RDONLY));
+  kept.adopt_input(std::move(ours));
+  return {};
+}
+
+/// The runtime has sent it while it created the container.
+Result<> Keeper::take_terminal(Kept& kept) {
+  Descriptor terminal = TRY(std::exchange(kept.console, nullptr)->take());
+  if (!terminal) return fail(ErrorCode::io, "crun has sent no terminal");
+  if (kept.has('i')) kept.adopt_input(Descriptor(::fcntl(terminal.get(), F_DUPFD_CLOEXEC, 3)));
+  kept.output.file.emplace(std::move(terminal));
   return {};
 }
 
@@ -459,15 +463,13 @@ void Keeper::enter(Kept& kept, Stage stage) {
 /// A container is created first and started then. Whoever is killed in between, the file `pid` and
 /// the process itself tell whether its program has begun.
 Result<> Keeper::call_runtime(Kept& kept) {
-  const bool terminal = kept.stage == Stage::creating && kept.has('t');
   std::array<Descriptor, 3> ends;
   std::vector<std::string> words{"start"};
   if (kept.stage == Stage::clearing) words = {"delete", "--force"};
   if (kept.stage == Stage::creating) {
     TRY(open_streams(kept, ends));
-    // On a terminal the runtime stays, and passes everything on.
-    words = {terminal ? "run" : "create", "--pid-file=" + kept.folder + "/pid",
-             "--bundle=" + kept.folder};
+    words = {"create", "--pid-file=" + kept.folder + "/pid", "--bundle=" + kept.folder};
+    if (kept.console) words.push_back(kept.console->option());
   } else {
     for (Descriptor& end : ends) end = TRY(open_file("/dev/null", O_RDWR));
   }
@@ -479,9 +481,8 @@ Result<> Keeper::call_runtime(Kept& kept) {
   const int keeper = ::getpid();
   const int pid = ::fork();
   if (pid < 0) return os_failure("starting crun");
-  if (pid == 0) become(arguments.data(), ends, terminal, hidden_groups_, keeper);
+  if (pid == 0) become(arguments.data(), ends, hidden_groups_, keeper);
   kept.runtime = pid;
-  if (terminal) await_terminal(kept.folder);
   return {};
 }
 
@@ -490,15 +491,6 @@ void Keeper::begin_again(Kept& kept) {
   if (++kept.beginnings > beginnings_max) return refuse(kept, "crun was killed again and again");
   kept.watch.reset();
   enter(kept, Stage::clearing);
-}
-
-/// Whether it runs is seen by the file that the runtime writes.
-void Keeper::await_terminal(const std::string& folder) {
-  const auto found = kept_.find(folder);
-  if (found == kept_.end() || found->second->process != 0) return;
-  if (pid_in(folder) > 0) return runs(*found->second);
-  found->second->watch =
-      loop_.call_at(loop_.now() + terminal_pause, [this, folder] { await_terminal(folder); });
 }
 
 void Keeper::reap() {
@@ -518,7 +510,7 @@ void Keeper::reap() {
       strays_[end.pid] = code;
     } else if (found->second->runtime == end.pid) {
       runtime_ended(*found->second, code, end.signal == SIGKILL);
-    } else if (!found->second->has('t')) {
+    } else {
       ended(*found->second, std::to_string(code));
     }
   }
@@ -532,16 +524,18 @@ void Keeper::runtime_ended(Kept& kept, int code, bool killed) {
   if (kept.stage == Stage::clearing)
     return killed ? begin_again(kept) : enter(kept, Stage::creating);
   const int pid = pid_in(kept.folder);
-  const bool created = kept.stage == Stage::creating && !kept.has('t');
-  if (created && code == 0 && pid > 0) return enter(kept, Stage::starting);
-  if (pid == 0 || (code != 0 && !kept.has('t') && call_off(pid, kept.folder))) {
+  if (kept.stage == Stage::creating && code == 0 && pid > 0) {
+    const Result<> taken = kept.console ? take_terminal(kept) : Result<>();
+    if (taken) return enter(kept, Stage::starting);
+    call_off(pid, kept.folder);
+    return refuse(kept, taken.error().message);
+  }
+  if (pid == 0 || (code != 0 && call_off(pid, kept.folder))) {
     if (killed) return begin_again(kept);
-    Source& source = kept.has('t') ? kept.output : kept.errors;
-    const auto said = source.file ? source.file->read(last_read_timeout) : Bytes();
+    const auto said = kept.errors.file ? kept.errors.file->read(last_read_timeout) : Bytes();
     return refuse(kept, said && !trim(*said).empty() ? trim(*said) : "crun failed");
   }
   if (kept.process == 0) runs(kept);
-  if (kept.has('t')) return ended(kept, std::to_string(code));
   if (const auto stray = strays_.extract(pid)) return ended(kept, std::to_string(stray.mapped()));
   if (::kill(pid, 0) != 0) ended(kept, unknown);  // the runtime has reaped it
 }

@@ -58,7 +58,7 @@ class Keeper {
   Result<> call_runtime(Kept& kept);
   void begin_again(Kept& kept);
   Result<> open_streams(Kept& kept, std::array<Descriptor, 3>& ends);
-  void await_terminal(const std::string& folder);
+  Result<> take_terminal(Kept& kept);
   void reap();
   void runtime_ended(Kept& kept, int code, bool killed);
   void runs(Kept& kept);

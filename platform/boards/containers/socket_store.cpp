@@ -2,15 +2,11 @@
 
 #include <fcntl.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <cstring>
 #include <format>
 
+#include "platform/boards/containers/descriptor_passing.h"
 #include "platform/linux/net/tcp_network.h"
 #include "platform/linux/net/tcp_stream.h"
 #include "platform/linux/net/udp.h"
@@ -22,62 +18,8 @@ constexpr Duration socket_retention = std::chrono::seconds(30);
 constexpr Duration store_retry_interval = std::chrono::seconds(1);
 constexpr timeval store_timeout{.tv_sec = 0, .tv_usec = 250'000};  // the loop waits meanwhile
 
-struct NamedSocket {
-  std::string name;  // empty: the connection has ended
-  Descriptor socket;
-};
-
-/// `attach` is bind() or connect().
-Result<Descriptor> open_store_socket(const std::string& folder,
-                                     int (*attach)(int, const sockaddr*, socklen_t)) {
-  // By its descriptor: the path may be longer than the address of a socket.
-  const Descriptor parent = TRY(open_file(folder, O_PATH | O_DIRECTORY));
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  std::format("/proc/self/fd/{}/sockets", parent.get())
-      .copy(address.sun_path, sizeof address.sun_path - 1);
-  Descriptor socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (!socket ||
-      attach(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
-    return os_failure(std::format("opening {}/sockets", folder));
-  return socket;
-}
-
-/// `socket` may be empty.
-bool send_socket(const Descriptor& connection, std::string name, const Descriptor& socket) {
-  iovec data{name.data(), name.size()};
-  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control{};
-  msghdr message{};
-  message.msg_iov = &data;
-  message.msg_iovlen = 1;
-  if (socket) {
-    message.msg_control = control.data();
-    message.msg_controllen = control.size();
-    cmsghdr* header = CMSG_FIRSTHDR(&message);
-    header->cmsg_level = SOL_SOCKET;
-    header->cmsg_type = SCM_RIGHTS;
-    header->cmsg_len = CMSG_LEN(sizeof(int));
-    const int number = socket.get();
-    std::memcpy(CMSG_DATA(header), &number, sizeof number);
-  }
-  return ::sendmsg(connection.get(), &message, MSG_NOSIGNAL) > 0;
-}
-
-NamedSocket receive_socket(const Descriptor& connection) {
-  std::array<char, 128> name{};
-  iovec data{name.data(), name.size()};
-  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control{};
-  msghdr message{};
-  message.msg_iov = &data;
-  message.msg_iovlen = 1;
-  message.msg_control = control.data();
-  message.msg_controllen = control.size();
-  const ssize_t size = ::recvmsg(connection.get(), &message, MSG_CMSG_CLOEXEC);
-  if (size <= 0) return {};
-  int number = -1;
-  if (const cmsghdr* header = CMSG_FIRSTHDR(&message); header && header->cmsg_type == SCM_RIGHTS)
-    std::memcpy(&number, CMSG_DATA(header), sizeof number);
-  return {std::string(name.data(), static_cast<std::size_t>(size)), Descriptor(number)};
+Result<Descriptor> connect_to_store(const std::string& folder) {
+  return open_unix_socket(folder + "/sockets", SOCK_SEQPACKET, ::connect);
 }
 
 /// Keeps a socket in the store, also in that of a later shim, for as long as it lives.
@@ -117,16 +59,16 @@ class StoredSocket {
 
   /// Empty if the store has none, or does not answer in time.
   Descriptor fetch() const {
-    const Result<Descriptor> store = open_store_socket(folder_, ::connect);
-    if (!store || !send_socket(*store, name_, {})) return {};
+    const Result<Descriptor> store = connect_to_store(folder_);
+    if (!store || !send_descriptor(*store, name_, {})) return {};
     ::fcntl(store->get(), F_SETFL, 0);
     ::setsockopt(store->get(), SOL_SOCKET, SO_RCVTIMEO, &store_timeout, sizeof store_timeout);
-    return receive_socket(*store).socket;
+    return receive_descriptor(*store).file;
   }
 
   void deposit() {
-    Result<Descriptor> store = open_store_socket(folder_, ::connect);
-    if (!store || !send_socket(*store, name_, socket_)) return deposit_later();
+    Result<Descriptor> store = connect_to_store(folder_);
+    if (!store || !send_descriptor(*store, name_, socket_)) return deposit_later();
     next_.reset();
     store_ = std::move(*store);
     // The store sends nothing, so this is its end.
@@ -163,11 +105,7 @@ struct StoredTcpListener final : os::Listener {
 
 Result<std::unique_ptr<SocketStore>> SocketStore::open(linux_os::Loop& loop,
                                                        const std::string& folder) {
-  const std::string path = folder + "/sockets";
-  ::unlink(path.c_str());
-  Descriptor listener = TRY(open_store_socket(folder, ::bind));
-  if (::chmod(path.c_str(), 0600) != 0 || ::listen(listener.get(), SOMAXCONN) != 0)
-    return os_failure("listening at " + path);
+  Descriptor listener = TRY(listen_for_descriptors(folder + "/sockets", SOCK_SEQPACKET));
   return std::unique_ptr<SocketStore>(new SocketStore(loop, std::move(listener)));
 }
 
@@ -184,16 +122,16 @@ void SocketStore::accept() {
 }
 
 void SocketStore::receive(Client& client) {
-  NamedSocket message = receive_socket(client.connection);
+  NamedDescriptor message = receive_descriptor(client.connection);
   if (message.name.empty()) {
     client.watch = loop_.call_at(loop_.now(), [this, &client] { remove(client); });
-  } else if (message.socket) {
+  } else if (message.file) {
     client.name = message.name;
-    entries_[message.name] = {std::move(message.socket), nullptr};
+    entries_[message.name] = {std::move(message.file), nullptr};
   } else if (const auto found = entries_.find(message.name); found != entries_.end()) {
-    send_socket(client.connection, message.name, found->second.socket);
+    send_descriptor(client.connection, message.name, found->second.socket);
   } else {
-    send_socket(client.connection, message.name, {});
+    send_descriptor(client.connection, message.name, {});
   }
 }
 
