@@ -131,7 +131,7 @@ class ProbeConnection final : os::StreamObserver, http::v1::ParserSink {
     for (std::size_t skipped_bytes = 0;;) {
       const std::size_t end = std::min(received_.find("\n\r\n"), received_.find("\n\n"));
       if (skipped_bytes + std::min(end, received_.size()) > probe_head_bytes_max)
-        co_return fail(ErrorCode::too_large, "the response's headers have more than 1 MiB");
+        co_return fail(ErrorCode::too_large, "the headers of the response have more than 1 MiB");
       if (end == Bytes::npos) {
         if (closed_) co_return wrap("reading the response", *closed_);
         CO_TRY(co_await receive());
@@ -154,7 +154,7 @@ class ProbeConnection final : os::StreamObserver, http::v1::ParserSink {
       if (is_complete_ || body->size() == probe_body_bytes_max) co_return Result<>{};
       CO_TRY(parsed);
       if (closed_ && *closed_ == ErrorCode::closed && head->framing.empty()) co_return Result<>{};
-      if (closed_) co_return wrap("reading the response's body", *closed_);
+      if (closed_) co_return wrap("reading the body of the response", *closed_);
       CO_TRY(co_await receive());
     }
   }
@@ -276,7 +276,9 @@ Task<Result<>> http_get(os::World world, https::Url url, const json::Value* acti
         request_text(url, host, *action, user_agent, referer, is_hook && wants_tls && !url.tls));
     const ProbeHead head = CO_TRY(co_await connection.read_head());
     const Result<https::Url> next = https::resolve_reference(url, without_user(head.location));
-    if (!is_redirect(head) || !next || next->host != url.host) {
+    if (is_redirect(head) && (!next || !http::percent_decode(next->path, false)))
+      co_return fail(ErrorCode::invalid, "a redirect leads to no valid HTTP URL");
+    if (!is_redirect(head) || next->host != url.host) {
       response->status = head.status;
       co_return co_await connection.read_body(&head, &response->body);
     }
