@@ -54,7 +54,7 @@ Kubelet::Kubelet(http::Transport& api, os::World world, PodMachine machine, Imag
             .texts = std::move(texts),
             .metrics = &metrics_.registry(),
             .quarantine = options_.quarantine}),
-      events_(api_, log_.named("events"), "kubelet", options_.node_name),
+      events_(events_api_, log_.named("events"), "kubelet", options_.node_name),
       pods_(api_, world.entropy, log_, kube::resources::pods,
             {.ns = {},
              .label_selector = {},

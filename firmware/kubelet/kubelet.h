@@ -116,6 +116,7 @@ class Kubelet {
   Logger log_;
   OperationMetrics metrics_{world_};
   kube::Client api_;
+  kube::Client events_api_ = api_.with_own_rate_limit(1);  // events do not hold up statuses
   kube::EventRecorder events_;
   kube::Informer pods_;
   kube::Informer services_;
