@@ -25,14 +25,21 @@ constexpr std::size_t bundle_bytes_max = 1024 * 1024;
 /// Collects what a command says.
 class Listening final : public os::ProgramObserver {
  public:
-  void on_output(bool, BytesView data) override {
-    said += data.substr(0, said_bytes_max - said.size());
+  void on_output(bool errors, BytesView data) override {
+    std::string& to = errors ? errors_ : said;
+    to += data.substr(0, said_bytes_max - to.size());
   }
   void on_taken() override {}
-  void on_ended(int code) override { ended.set(code); }
+  void on_ended(int code) override {
+    said += errors_;
+    ended.set(code);
+  }
 
-  std::string said;
+  std::string said;  // its output, and at its end also its errors
   async::Oneshot<int> ended;
+
+ private:
+  std::string errors_;
 };
 
 /// A probe's command may refer to the variables that have a plain value in the container's spec.

@@ -1,6 +1,6 @@
 #include "platform/boards/containers/terminal_exec.h"
 
-#include <unistd.h>
+#include <fcntl.h>
 
 #include "platform/boards/containers/console_socket.h"
 #include "platform/linux/net/tcp_stream.h"
@@ -36,13 +36,13 @@ class TerminalExec final : public os::Program, public os::ProgramObserver, os::S
     return (stream_ ? stream_->queued_bytes() : early_input_.size()) > terminal_queue_bytes_max;
   }
   void set_reading(bool enabled) override {
-    if (!stream_ || std::exchange(is_reading_, enabled) == enabled) return;
-    stream_->set_reading(enabled);
+    if (!stream_ || is_closed_ || enabled == (reading_ != nullptr)) return;
+    reading_ = enabled ? loop_.on_readable(terminal_.get(), [this] { read(); }) : nullptr;
     end_when_drained();
   }
   void resize(unsigned short columns, unsigned short rows) override {
     size_ = {columns, rows};
-    if (stream_ && !is_closed_) linux_os::resize_terminal(terminal_, columns, rows);
+    if (terminal_) linux_os::resize_terminal(terminal_.get(), columns, rows);
   }
   bool was_started() const override { return runtime_->was_started(); }
 
@@ -55,17 +55,32 @@ class TerminalExec final : public os::Program, public os::ProgramObserver, os::S
       watch_ = loop_.on_readable(console_->descriptor(), [this] { take_terminal(); });
       return;
     }
-    terminal_ = terminal->release();
-    stream_ = linux_os::adopt_stream(loop_, terminal_);
+    const int for_input = ::fcntl(terminal->get(), F_DUPFD_CLOEXEC, 3);
+    if (for_input < 0) return;
+    terminal_ = std::move(*terminal);
+    stream_ = linux_os::adopt_stream(loop_, for_input);
     stream_->start(*this);
+    stream_->set_reading(false);
+    set_reading(true);
     if (size_) resize(size_->first, size_->second);
     if (!early_input_.empty()) stream_->write(std::exchange(early_input_, {}));
+  }
+
+  /// Not by the stream: libuv takes a hangup after a short read for the end, while a terminal has
+  /// more.
+  void read() {
+    const Result<Bytes> data = read_available(terminal_.get());
+    if (data && !data->empty()) observer_.on_output(false, *data);
+    if (data) return;
+    is_closed_ = true;
+    end_when_drained();
+    reading_.reset();
   }
 
   void end_when_drained() {
     end_.reset();
     const bool is_drained = !stream_ || is_closed_;
-    if (!code_ || (!is_drained && !is_reading_)) return;
+    if (!code_ || (!is_drained && !reading_)) return;
     end_ = loop_.call_at(loop_.now() + (is_drained ? Duration() : terminal_drain_time),
                          [this] { observer_.on_ended(*std::exchange(code_, std::nullopt)); });
   }
@@ -79,26 +94,23 @@ class TerminalExec final : public os::Program, public os::ProgramObserver, os::S
     end_when_drained();
   }
 
-  // Of the terminal.
-  void on_data(BytesView data) override { observer_.on_output(false, data); }
+  // Of the terminal's input.
+  void on_data(BytesView /*data*/) override {}
   void on_drained() override { observer_.on_taken(); }
-  void on_closed(Error /*reason*/) override {
-    is_closed_ = true;
-    end_when_drained();
-  }
+  void on_closed(Error /*reason*/) override {}
 
   linux_os::Loop& loop_;
   os::ProgramObserver& observer_;
   std::unique_ptr<ConsoleSocket> console_;
   std::unique_ptr<linux_os::LocalProgram> runtime_;
-  std::unique_ptr<os::Stream> stream_;
-  int terminal_ = -1;  // that of stream_
+  Descriptor terminal_;
+  std::unique_ptr<os::Stream> stream_;  // writes to it
   Bytes early_input_;
   std::optional<std::pair<unsigned short, unsigned short>> size_;
   std::optional<int> code_;  // from crun's end until the observer has it
-  bool is_reading_ = true;
   bool is_closed_ = false;
   std::unique_ptr<os::Operation> watch_;
+  std::unique_ptr<os::Operation> reading_;
   std::unique_ptr<os::Operation> end_;
 };
 

@@ -130,7 +130,7 @@ TEST_F(ApiServerTest, watch_prints_tables_with_columns_once) {
   settle();
   ASSERT_EQ(table.events.size(), 2U);
   EXPECT_EQ(json::get_array(table.events[0], "object", "columnDefinitions")->size(), 3U);
-  EXPECT_EQ(json::get_array(table.events[1], "object", "columnDefinitions")->size(), 0U);
+  EXPECT_TRUE(table.events[1].at("object").at("columnDefinitions").is_null());
   loop_.run_for(std::chrono::seconds(100));
   post(config_maps, config_map("c"));
   settle();

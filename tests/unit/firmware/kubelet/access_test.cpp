@@ -66,7 +66,7 @@ struct KubeletAccessTest : testing::Test {
     return status;
   }
   int with_certificate(std::string name, std::vector<std::string> groups,
-                       Duration lifetime = std::chrono::hours(1)) {
+                       std::chrono::seconds lifetime = std::chrono::hours(1)) {
     Request request;
     request.caller.certificate = std::make_shared<const os::PeerCertificate>(
         os::PeerCertificate{std::move(name), std::move(groups), loop.wall_now() + lifetime});

@@ -64,14 +64,14 @@ TEST_F(DaemonSetTest, keeps_the_revision_and_the_pods_of_an_earlier_release) {
   make();
   start();
   ASSERT_TRUE(settle([&] { return rolled_out(3); }));
-  const std::string key = kube::key_of(api.list("controllerrevisions").front());
-  api.modify("controllerrevisions", key, [](json::Value& revision) {
+  const std::string kept = kube::key_of(api.list("controllerrevisions").front());
+  api.modify("controllerrevisions", kept, [](json::Value& revision) {
     json::set(revision, {"data", "spec", "template", "metadata", "creationTimestamp"}, nullptr);
   });
   const std::vector<json::Value> pods = api.list("pods");
   EXPECT_FALSE(settle([&] { return api.list("pods") != pods; }, 30s));
   ASSERT_EQ(api.list("controllerrevisions").size(), 1U);
-  EXPECT_NE(api.find("controllerrevisions", key), nullptr);
+  EXPECT_NE(api.find("controllerrevisions", kept), nullptr);
 }
 
 TEST_F(DaemonSetTest, has_one_pod_on_each_node_and_follows_nodes) {
