@@ -303,8 +303,9 @@ Task<bool> PodWorker::prepare_sandbox(Steps* steps) {
     const MonotonicTime began = commons_.world.clock.now();
     auto placed = co_await make_place();
     commons_.metrics->runtime_operation("run_podsandbox", began, placed.has_value());
-    if (has_own_users(*pod)) commons_.metrics->user_namespace_sandbox_created(placed.has_value());
+    if (has_own_users(*pod)) commons_.metrics->user_namespace_pod_started();
     if (!placed) {
+      if (has_own_users(*pod)) commons_.metrics->user_namespace_pod_failed();
       co_return failed(
           "FailedCreatePodSandBox",
           {placed.error().code, "Failed to create pod sandbox: " + placed.error().message});
@@ -474,6 +475,7 @@ Task<void> PodWorker::start(std::string container) {
   own.again = own.earlier = false;
   if (own.latest->end) {
     suspect_images(*own.latest);
+    if (attempt == 0 && has_own_users(*pod)) commons_.metrics->user_namespace_pod_failed();
     count_termination(commons_, find_member(members_of(*pod), container), *own.latest->end);
     report();
     co_await remove_run(&commons_, std::string(kube::uid_of(*pod)), own.latest->id);
@@ -483,17 +485,20 @@ Task<void> PodWorker::start(std::string container) {
     if (commons_.containers.end_of(commons_.container_folder(own.latest->id))) woken_.notify();
     co_await begun(container);
   }
-  if (!forgotten.empty()) {
-    const std::string folder = commons_.container_folder(forgotten);
-    const std::string link = Starter::log_link(commons_, *pod, container, forgotten);
-    const std::string logs = std::format("{}/{}", commons_.log_folder(*pod), container);
-    const std::string message = Starter::message_file(commons_, kube::uid_of(*pod), forgotten);
-    std::ignore = co_await commons_.on_lane([&]() -> Result<> {
-      remove_old_logs(commons_.ground, logs, attempt);
-      for (const std::string& file : {link, message}) TRY(commons_.ground.remove_tree(file));
-      return commons_.ground.remove_tree(folder);
-    });
-  }
+  if (!forgotten.empty()) co_await forget_run(container, forgotten, attempt);
+}
+
+/// Removes what is left of the run `id`, and the logs that are older than the last two runs.
+Task<void> PodWorker::forget_run(std::string container, std::string id, int latest_attempt) {
+  const std::string folder = commons_.container_folder(id);
+  const std::string link = Starter::log_link(commons_, *pod_, container, id);
+  const std::string logs = std::format("{}/{}", commons_.log_folder(*pod_), container);
+  const std::string message = Starter::message_file(commons_, kube::uid_of(*pod_), id);
+  std::ignore = co_await commons_.on_lane([&]() -> Result<> {
+    remove_old_logs(commons_.ground, logs, latest_attempt);
+    for (const std::string& file : {link, message}) TRY(commons_.ground.remove_tree(file));
+    return commons_.ground.remove_tree(folder);
+  });
 }
 
 /// Runs the container's last hook. What is left of the time it has.

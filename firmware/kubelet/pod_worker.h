@@ -79,6 +79,7 @@ class PodWorker {
   Task<Result<>> write_names(std::vector<std::string> ips);
   Task<Result<>> keep_record();
   Task<void> start(std::string container);
+  Task<void> forget_run(std::string container, std::string id, int latest_attempt);
   Task<void> begun(std::string container);
   enum class Probe : std::uint8_t { startup, readiness, liveness };
   Task<void> probe(std::string container, std::string id, Probe which);

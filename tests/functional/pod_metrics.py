@@ -37,12 +37,12 @@ def test_ends_of_containers_and_user_namespaces_are_counted(t):
     assert [value_of(t, "metrics", f"{users}{end}") for end in ("_total", "_errors_total")] == [0, 0]
     one = pod("ends", "exit 139", restartPolicy="Never")
     one["spec"]["initContainers"] = [one["spec"]["containers"][0] | {"name": "first", "command": ["true"]}]
-    apply(t, name_space, one, pod("mapped", "sleep 600", hostUsers=False))
+    apply(t, name_space, one, pod("mapped", "", hostUsers=False, container={"command": ["missing"]}))
     wait_phase(t, name_space, "ends", "Failed")
     for kind, code, reason in (("container", 139, "Error"), ("init_container", 0, "Completed")):
         labels = f'container_type="{kind}"', f'exit_code="{code}"', f'reason="{reason}"'
         assert value_of(t, "metrics", "kubelet_terminated_containers_total", *labels) == 1
-    t.eventually("the sandbox is counted", lambda: value_of(t, "metrics", f"{users}_total") == 1)
+    t.eventually("the failed start is counted", lambda: [value_of(t, "metrics", f"{users}{end}") for end in ("_total", "_errors_total")] == [1, 1])
 
 
 def test_a_half_closed_connection_is_tracked_for_an_hour(t):

@@ -17,7 +17,7 @@ NEW_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
 
 
 def policy(name, group, resource, expression, **spec):
-    rule = {"apiGroups": [group], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": [resource]}
+    rule = {"apiGroups": [group], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"], "resources": [resource]}
     return {"metadata": {"name": name},
             "spec": {"matchConstraints": {"resourceRules": [rule]}, "validations": [{"expression": expression, "message": name}], **spec}}
 
@@ -32,6 +32,9 @@ def test_an_update_that_changes_nothing_is_validated(t):
              {"metadata": {"name": "frozen"}, "spec": {"policyName": "frozen", "validationActions": ["Deny"]}})
     t.eventually("the policy denies", lambda: api.request("PUT", f"{path}/kept", stored)[0] == 422)
     api.refused(422, "frozen", "PATCH", f"{path}/kept", {})
+    # A policy also speaks before the complaint about a new object's resourceVersion.
+    api.refused(422, "frozen", "POST", path, stored)
+    api.refused(400, "resourceVersion", "POST", path, stored | {"metadata": stored["metadata"] | {"name": "other"}})
 
 
 def test_policies_are_type_checked_against_custom_kinds(t):

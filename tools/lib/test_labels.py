@@ -7,7 +7,7 @@ CTEST_LABELS = [*SANITIZED, "oracle"]
 EMULATORS = {"aarch64": "qemu-aarch64-static", "armhf": "qemu-arm-static"}
 CROSS_TESTS, CROSS_TESTED = [f"{preset}-tests" for preset in EMULATORS], ["unit", "vectors"]  # presets, and their labels of ctest
 UNOPTIMIZED = "aarch64-unoptimized"  # only the file of boot-arm64 needs this build
-# Only platform/linux starts threads. So ThreadSanitizer watches its tests, and real boards that use all their worker queues.
+# In a server, only platform/linux starts threads. So ThreadSanitizer watches its tests, and real boards that use all their worker queues.
 TSAN_PROGRAM, TSAN_FILES = "platform_linux_test", ["etcdctl_basics", "crash_recovery", "server_side_apply"]
 
 BOARD = ["tripod", "hollow-node"]

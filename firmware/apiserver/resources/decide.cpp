@@ -33,6 +33,7 @@ struct Draft {
   json::Value object;
   Decision::Action action = Decision::Action::write;
   json::Value default_labels = {};  // of a new object that came without labels
+  bool is_new_with_version = false;
 };
 
 kube::Outcome<> take_wish(Draft& draft) {
@@ -90,10 +91,7 @@ kube::Outcome<> settle(Draft& draft) {
     object = std::move(decision.object);
     return {};
   }
-  if (names_version(object) && !writing.context.dry_run) {
-    return std::unexpected(
-        kube::errors::bad_request("resourceVersion should not be set on objects to be created"));
-  }
+  draft.is_new_with_version = names_version(object);
   const std::string prefix(json::get_string(object, "metadata", "generateName"));
   if (kube::name_of(object).empty() && !prefix.empty()) {
     json::set(
@@ -106,6 +104,13 @@ kube::Outcome<> settle(Draft& draft) {
   if (labels != nullptr && json::equal(*labels, draft.default_labels))
     json::erase(object, {"metadata", "labels"});
   return fill_in(draft);  // what the server has put in has defaults, too
+}
+
+/// Kubernetes notices this only in its storage, after admission.
+kube::Outcome<> refuse_version(Draft& draft) {
+  if (!draft.is_new_with_version || draft.writing.context.dry_run) return {};
+  return std::unexpected(
+      kube::errors::bad_request("resourceVersion should not be set on objects to be created"));
 }
 
 kube::Outcome<> warn(Draft& draft) {
@@ -212,6 +217,7 @@ constexpr Step steps[] = {
     {.work = check_grant},
     {.work = find_room},
     {.plugins = Moment::validate},
+    {.work = refuse_version},
     {.work = warn, .pure = true},
 };
 

@@ -48,11 +48,6 @@ void OperationMetrics::container_terminated(std::string type, int exit_code, std
       .add();
 }
 
-void OperationMetrics::user_namespace_sandbox_created(bool succeeded) {
-  user_namespace_pods_.add();
-  user_namespace_errors_.add(succeeded ? 0 : 1);
-}
-
 void OperationMetrics::volume_mounted(std::string plugin, MonotonicTime began, bool succeeded) {
   observe("storage_operation_duration_seconds", "Time of setting up a volume.",
           {{"operation_name", "volume_mount"},

@@ -19,8 +19,9 @@ class OperationMetrics {
   void runtime_operation(std::string type, MonotonicTime began, bool succeeded);
   /// `type`: "container", "init_container" or "ephemeral_container".
   void container_terminated(std::string type, int exit_code, std::string reason);
-  /// Of a pod with a user namespace.
-  void user_namespace_sandbox_created(bool succeeded);
+  /// It fails if its sandbox or the first run of a container does not start.
+  void user_namespace_pod_started() { user_namespace_pods_.add(); }
+  void user_namespace_pod_failed() { user_namespace_errors_.add(); }
   /// `plugin`: "kubernetes.io/nfs"
   void volume_mounted(std::string plugin, MonotonicTime began, bool succeeded);
 
