@@ -16,8 +16,9 @@ namespace tripod::kubelet {
 namespace {
 
 constexpr std::size_t probe_body_bytes_max = std::size_t{10} * 1024;
-constexpr std::size_t probe_head_bytes_max = std::size_t{1024} * 1024;
+constexpr std::size_t probe_head_bytes_max = std::size_t{256} * 1024;
 constexpr std::size_t probe_headers_max = 256;
+constexpr int probe_heads_max = 20;  // of one request
 constexpr int probe_requests_max = 10;
 
 bool is_alphanumeric(char c) {
@@ -79,7 +80,6 @@ struct ProbeHead {
   std::string framing;  // a header line, or empty if the body ends with the connection
 };
 
-/// `text` ends before the empty line.
 Result<ProbeHead> parse_probe_head(std::string_view text) {
   const std::vector<std::string_view> lines = split(text, '\n');
   const std::string_view status_line = trim(lines.front());
@@ -128,20 +128,13 @@ class ProbeConnection final : os::StreamObserver, http::v1::ParserSink {
 
   /// Skips informational responses.
   Task<Result<ProbeHead>> read_head() {
-    for (std::size_t skipped_bytes = 0;;) {
-      const std::size_t end = std::min(received_.find("\n\r\n"), received_.find("\n\n"));
-      if (skipped_bytes + std::min(end, received_.size()) > probe_head_bytes_max)
-        co_return fail(ErrorCode::too_large, "the headers of the response have more than 1 MiB");
-      if (end == Bytes::npos) {
-        if (closed_) co_return wrap("reading the response", *closed_);
-        CO_TRY(co_await receive());
-        continue;
-      }
-      ProbeHead head = CO_TRY(parse_probe_head(BytesView(received_).substr(0, end)));
-      received_.erase(0, received_.find('\n', end + 1) + 1);
-      skipped_bytes += end;
+    for (int heads = 0; heads < probe_heads_max; ++heads) {
+      const std::size_t size = CO_TRY(co_await receive_head());
+      ProbeHead head = CO_TRY(parse_probe_head(BytesView(received_).substr(0, size)));
+      received_.erase(0, size);
       if (head.status / 100 != 1 || head.status == 101) co_return head;
     }
+    co_return fail(ErrorCode::too_large, "too many informational responses");
   }
 
   /// Appends to `body` until it is complete or has its limit.
@@ -160,6 +153,19 @@ class ProbeConnection final : os::StreamObserver, http::v1::ParserSink {
   }
 
  private:
+  /// Returns its size with the empty line. Each byte is looked at once.
+  Task<Result<std::size_t>> receive_head() {
+    for (std::size_t at = 0, line = 0; at < probe_head_bytes_max; ++at) {
+      while (at == received_.size()) {
+        if (closed_) co_return wrap("reading the response", *closed_);
+        CO_TRY(co_await receive());
+      }
+      if (received_[at] != '\n') continue;
+      if (at == line || (at == line + 1 && received_[line] == '\r')) co_return at + 1;
+      line = at + 1;
+    }
+    co_return fail(ErrorCode::too_large, "the headers of the response have more than 256 KiB");
+  }
   Task<Result<>> receive() {
     stream_->set_reading(true);
     co_return co_await changed_.wait();
@@ -190,7 +196,7 @@ class ProbeConnection final : os::StreamObserver, http::v1::ParserSink {
   std::unique_ptr<os::Stream> stream_;
 };
 
-/// With `may_fall_back`, a failed handshake turns `url` into a plain one.
+/// With `may_fall_back`, a server that does not speak TLS turns `url` into a plain one.
 Task<Result<std::unique_ptr<os::Stream>>> connect_for_probe(os::World world, https::Url* url,
                                                             bool may_fall_back) {
   auto stream = CO_TRY(co_await connect_to_host(world, url->host, url->port));
@@ -199,7 +205,11 @@ Task<Result<std::unique_ptr<os::Stream>>> connect_for_probe(os::World world, htt
       tls::Context::Side::client, {.peers = tls::PeerCertificates::none, .alpn = {"http/1.1"}},
       world.entropy));
   auto secured = co_await tls::connect(world, anybody, std::move(stream), url->host);
-  if (secured || !may_fall_back || secured.error() == ErrorCode::cancelled) co_return secured;
+  if (!secured && secured.error() == ErrorCode::conflict) {
+    stream = CO_TRY(co_await connect_to_host(world, url->host, url->port));
+    secured = co_await tls::connect(world, anybody, std::move(stream), url->host);
+  }
+  if (secured || !may_fall_back || secured.error() != ErrorCode::unsupported) co_return secured;
   url->tls = false;
   co_return co_await connect_to_host(world, url->host, url->port);
 }

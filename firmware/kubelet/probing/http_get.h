@@ -23,7 +23,7 @@ Task<Result<std::unique_ptr<os::Stream>>> connect_to_host(os::World world, std::
                                                           std::uint16_t port);
 
 /// Follows the redirects that keep the host. `action` is the field httpGet, for its headers. A hook
-/// whose TLS handshake fails is sent by plain HTTP, without an Authorization header.
+/// for a server without TLS is sent by plain HTTP, without an Authorization header.
 Task<Result<>> http_get(os::World world, https::Url url, const json::Value* action, bool is_hook,
                         HttpGetResponse* response);
 
