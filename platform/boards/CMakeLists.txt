@@ -2,7 +2,7 @@ tripod_library(boards COLD
   SOURCES containers/crun.cpp containers/groups.cpp containers/keeper.cpp containers/log_file.cpp
           containers/log_lines.cpp containers/namespaces.cpp containers/pod_ground.cpp containers/runtime.cpp
           backup/folder_records.cpp backup/sparse_writer.cpp
-          containers/output_reader.cpp
+          containers/container_pipes.cpp
           containers/console_socket.cpp containers/descriptor_passing.cpp containers/terminal_exec.cpp
           containers/ending.cpp containers/measures.cpp containers/mounts.cpp containers/volume_processes.cpp
           containers/host_paths.cpp containers/unix_listener.cpp containers/volume_folders.cpp

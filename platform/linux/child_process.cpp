@@ -1,6 +1,7 @@
 #include "platform/linux/child_process.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/ioctl.h>
@@ -113,6 +114,16 @@ std::vector<char*> pointers_to(std::vector<std::string>& words) {
   return pointers;
 }
 
+/// For a killed child that may hang while it closes its pipes. If it does, a later call reaps it.
+void reap_soon(pid_t id, int exit_descriptor) {
+  constexpr int wait_ms = 20;
+  static thread_local std::vector<pid_t> unreaped;
+  pollfd ended{.fd = exit_descriptor, .events = POLLIN, .revents = 0};
+  poll(&ended, 1, wait_ms);
+  unreaped.push_back(id);
+  std::erase_if(unreaped, [](pid_t each) { return waitpid(each, nullptr, WNOHANG) != 0; });
+}
+
 /// 0: there is none.
 int number_in(const std::string& file) {
   std::array<char, 16> text{};
@@ -166,6 +177,7 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, const Opti
            relay);
   std::unique_ptr<ChildProcess> child(new ChildProcess);
   child->id_ = id;
+  child->has_relay_ = !options.relay.empty();
   child->ended_ = std::move(ended);
   child->companion_file_ = options.companion_file;
   child->exit_descriptor_ = static_cast<int>(syscall(SYS_pidfd_open, id, 0));
@@ -191,7 +203,11 @@ ChildProcess::~ChildProcess() {
   watch_.reset();
   if (id_ > 0) {
     kill_all();
-    waitpid(id_, nullptr, abandoned_ ? WNOHANG : 0);
+    if (has_relay_) {
+      reap_soon(id_, exit_descriptor_);
+    } else {
+      waitpid(id_, nullptr, abandoned_ ? WNOHANG : 0);
+    }
     if (const int companion = number_in(companion_file_); companion > 0) kill(companion, SIGKILL);
   }
   if (!companion_file_.empty()) unlink(companion_file_.c_str());

@@ -72,6 +72,7 @@ class ChildProcess {
   int terminal_descriptor_ = -1;
   bool terminal_ = false;
   bool abandoned_ = false;
+  bool has_relay_ = false;
   std::string companion_file_;
   Ancestor ancestor_;
   std::function<void(int)> ended_;

@@ -10,7 +10,6 @@
 #include <thread>
 
 namespace tripod::linux_os {
-namespace {
 
 void copy_until_end(int from, int to) {
   std::array<char, 65'536> buffer{};
@@ -23,6 +22,8 @@ void copy_until_end(int from, int to) {
     }
   }
 }
+
+namespace {
 
 void relay_stream(int socket) {
   const int pipe = first_relayed_pipe + socket;

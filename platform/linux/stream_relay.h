@@ -11,6 +11,9 @@ namespace tripod::linux_os {
 /// The relay has sockets as its standard streams, and the program's three pipes from here on.
 inline constexpr int first_relayed_pipe = 3;
 
+/// Blocks until `from` has ended, or `to` takes no more.
+void copy_until_end(int from, int to);
+
 /// All that the relay process does. It ends when the sockets of both outputs have been closed.
 [[noreturn]] void run_stream_relay();
 

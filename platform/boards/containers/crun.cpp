@@ -367,7 +367,7 @@ void Crun::reach_keeper() {
   if (stream) {
     tries_ = 0;
     control_ = std::make_unique<Control>(*this, std::move(*stream));
-    control_->say("look\n");
+    control_->say("look\tsockets\n");
     for (const auto& [folder, starting] : starting_) control_->say(starting.line);
     for (const auto& [folder, line] : signals_) control_->say(line);
     if (ended_) ended_("");  // nobody has told what ended meanwhile

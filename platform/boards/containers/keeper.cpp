@@ -18,11 +18,11 @@
 
 #include "platform/base/text.h"
 #include "platform/boards/containers/console_socket.h"
+#include "platform/boards/containers/container_pipes.h"
 #include "platform/boards/containers/frames.h"
 #include "platform/boards/containers/groups.h"
 #include "platform/boards/containers/log_file.h"
 #include "platform/boards/containers/log_lines.h"
-#include "platform/boards/containers/output_reader.h"
 #include "platform/boards/containers/runtime.h"
 #include "platform/boards/supervise/child.h"
 #include "platform/linux/child_process.h"
@@ -185,6 +185,8 @@ struct Keeper::Kept final : os::StreamObserver {
   Source output{false};
   Source errors{true};
   std::unique_ptr<ConsoleSocket> console;  // until the terminal has come
+  /// Without it, the terminal would end while the container has it closed, as systemd does.
+  Descriptor terminal_peer;
   std::unique_ptr<os::Stream> input;
   bool input_ends = false;  // once everything is written
   std::unique_ptr<os::Operation> input_end;
@@ -395,6 +397,7 @@ void Keeper::ask_for_code(Kept& kept, int tries) {
 
 void Keeper::obey(Connection& asker, const Words& words) {
   if (words[0] == "rest" && kept_.empty()) return loop_.stop();
+  if (words[0] == "look" && words.size() == 1) socket_store_->drop_unused();
   if (words[0] == "look") return look();
   if (words.size() < 2) return;
   const std::string folder(words[1]);
@@ -440,9 +443,10 @@ Result<> Keeper::open_streams(Kept& kept, std::array<Descriptor, 3>& ends) {
   }
   const std::string path = kept.folder + "/in";
   TRY(make_pipe(path));
-  Descriptor ours = TRY(open_file(path, O_RDWR | O_NONBLOCK));
+  const Descriptor both = TRY(open_file(path, O_RDWR));  // so that the next two do not wait
   ends[0] = TRY(open_file(path, O_RDONLY));
-  kept.adopt_input(std::move(ours));
+  Descriptor ours = TRY(open_file(path, O_WRONLY));
+  kept.adopt_input(TRY(relay_input(std::move(ours))));
   return {};
 }
 
@@ -451,6 +455,8 @@ Result<> Keeper::take_terminal(Kept& kept) {
   Descriptor terminal = TRY(std::exchange(kept.console, nullptr)->take());
   if (!terminal) return fail(ErrorCode::io, "crun has sent no terminal");
   if (kept.has('i')) kept.adopt_input(Descriptor(::fcntl(terminal.get(), F_DUPFD_CLOEXEC, 3)));
+  kept.terminal_peer =
+      Descriptor(::ioctl(terminal.get(), TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC));
   kept.output.file.emplace(std::move(terminal));
   return {};
 }

@@ -6,7 +6,9 @@
 //   run FOLDER LOG FLAGS    answered by "ran FOLDER" or "failed FOLDER WHY"; FLAGS: i input, o only
 //                           once, t a terminal, - none of them
 //                           May be said again: a container is started once
-//   look                    starts what was ordered (a folder with a file `order`) and never said
+//   look sockets            starts what was ordered (a folder with a file `order`) and never said
+//                           Without `sockets`, the server is of 0.4.0, and needs the stored
+//                           sockets' addresses
 //   signal FOLDER NUMBER
 //   attach FOLDER           from then on both sides speak in frames (frames.h)
 //   rest                    ends the keeper if it keeps nothing

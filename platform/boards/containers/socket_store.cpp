@@ -114,6 +114,10 @@ SocketStore::SocketStore(linux_os::Loop& loop, Descriptor listener)
       listener_(std::move(listener)),
       watch_(loop.on_readable(listener_.get(), [this] { accept(); })) {}
 
+void SocketStore::drop_unused() {
+  std::erase_if(entries_, [](const auto& entry) { return entry.second.expiry != nullptr; });
+}
+
 void SocketStore::accept() {
   Descriptor connection(::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
   if (!connection) return;

@@ -22,6 +22,8 @@ namespace tripod::boards {
 class SocketStore {
  public:
   static Result<std::unique_ptr<SocketStore>> open(linux_os::Loop& loop, const std::string& folder);
+  /// Closes those at once that no server has.
+  void drop_unused();
 
  private:
   struct Client {

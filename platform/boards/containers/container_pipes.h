@@ -1,7 +1,7 @@
 #pragma once
-// Reads a container's output without ever waiting for long. A container can hold the lock of its
-// pipe for any time (platform/linux/stream_relay.h), so each read and the close have a thread of
-// their own. One thread at a time may call it.
+// Reads and writes a container's pipes without ever waiting for long. A container can hold the lock
+// of a pipe for any time (platform/linux/stream_relay.h), so other threads read, write and close
+// them. One thread at a time may call an OutputReader.
 
 #include <future>
 #include <memory>
@@ -10,6 +10,9 @@
 #include "platform/boards/system/files.h"
 
 namespace tripod::boards {
+
+/// Returns a socket whose data a thread writes to `pipe`, which blocks. The pipe ends with it.
+Result<Descriptor> relay_input(Descriptor pipe);
 
 class OutputReader {
  public:

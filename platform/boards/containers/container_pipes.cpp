@@ -1,17 +1,21 @@
-#include "platform/boards/containers/output_reader.h"
+#include "platform/boards/containers/container_pipes.h"
 
 #include <pthread.h>
+#include <sys/socket.h>
 
+#include <array>
 #include <csignal>
 #include <functional>
+
+#include "platform/linux/stream_relay.h"
 
 namespace tripod::boards {
 namespace {
 
 using ThreadWork = std::move_only_function<void()>;
 
-/// Without a thread to be had, it does the work itself.
-void run_detached(ThreadWork work) {
+/// Returns the work if there is no thread to be had.
+ThreadWork start_detached(ThreadWork work) {
   const auto run = [](void* given) -> void* {
     const std::unique_ptr<ThreadWork> own(static_cast<ThreadWork*>(given));
     (*own)();
@@ -26,14 +30,28 @@ void run_detached(ThreadWork work) {
   pthread_t thread{};
   const bool is_started = ::pthread_create(&thread, nullptr, run, given) == 0;
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  if (is_started) {
-    ::pthread_detach(thread);
-  } else {
-    run(given);
-  }
+  if (!is_started) return std::move(*std::unique_ptr<ThreadWork>(given));
+  ::pthread_detach(thread);
+  return nullptr;
+}
+
+void run_detached(ThreadWork work) {
+  if (ThreadWork left = start_detached(std::move(work))) left();
 }
 
 }  // namespace
+
+Result<Descriptor> relay_input(Descriptor pipe) {
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return os_failure("making a pair of sockets");
+  Descriptor ours(ends[0]);
+  if (start_detached([from = Descriptor(ends[1]), to = std::move(pipe)] {
+        linux_os::copy_until_end(from.get(), to.get());
+      }))
+    return fail(ErrorCode::exhausted, "there is no thread for the container's input");
+  return ours;
+}
 
 OutputReader::OutputReader(Descriptor file)
     : file_(std::make_shared<Descriptor>(std::move(file))) {}
