@@ -40,6 +40,14 @@ def test_a_container_that_holds_the_lock_of_its_output(t):
     delete(t, name_space, "holder", "bystander")
 
 
+def test_a_terminal_outlasts_a_moment_in_which_nobody_has_it_open(t):
+    name_space = fresh_namespace(t)
+    script = "exec </dev/null >/dev/null 2>&1; sleep 2; echo again > /dev/console; exec sleep 1000"
+    apply(t, name_space, pod("init", script, container={"tty": True}))
+    t.eventually("its log goes on", lambda: "again" in logs(t, name_space, "init"))
+    delete(t, name_space, "init")
+
+
 def test_other_pods_start_stop_log_and_exec(t):
     name_space = fresh_namespace(t)
     start_driver(t)
