@@ -1,5 +1,5 @@
 tripod_library(linux
-  SELDOM child_process descendants files/directory_trees files/locked_ files/tree_ files/working_
+  SELDOM child_process descendants detached_thread files/directory_trees files/locked_ files/tree_ files/working_
     local_program net/name_service net/socket_activation stream_relay terminal
   SOURCES allocation.cpp child_process.cpp crash/backtrace.cpp crash/crash_file.cpp crash/hang_detector.cpp
     descendants.cpp files/directory_trees.cpp files/file_reader.cpp
@@ -8,7 +8,7 @@ tripod_library(linux
     files/tree_listing.cpp files/uncached_file.cpp
     files/tree_inspector.cpp files/working_directory.cpp net/name_service.cpp net/socket_activation.cpp
     stream_relay.cpp
-    local_program.cpp loop.cpp machine.cpp net/passage.cpp net/pipes.cpp net/poll_set.cpp net/relay.cpp
+    detached_thread.cpp local_program.cpp loop.cpp machine.cpp net/passage.cpp net/pipes.cpp net/poll_set.cpp net/relay.cpp
     net/socket_options.cpp net/tcp_network.cpp net/tcp_stream.cpp net/udp.cpp terminal.cpp worker_lane.cpp
   DEPS tripod_base tripod_os tripod_sqlite dep_uv dep_sqlite)
 # Linked only into programs that have no operator new of their own.

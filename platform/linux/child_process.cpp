@@ -18,6 +18,7 @@
 
 #include "platform/base/text.h"
 #include "platform/linux/descriptor.h"
+#include "platform/linux/detached_thread.h"
 #include "platform/linux/net/tcp_stream.h"
 #include "platform/linux/stream_relay.h"
 #include "platform/linux/terminal.h"
@@ -114,14 +115,16 @@ std::vector<char*> pointers_to(std::vector<std::string>& words) {
   return pointers;
 }
 
-/// For a killed child that may hang while it closes its pipes. If it does, a later call reaps it.
+/// For a killed child that may hang while it closes its pipes. If it does, a thread waits for it.
 void reap_soon(pid_t id, int exit_descriptor) {
   constexpr int wait_ms = 20;
-  static thread_local std::vector<pid_t> unreaped;
   pollfd ended{.fd = exit_descriptor, .events = POLLIN, .revents = 0};
   poll(&ended, 1, wait_ms);
-  unreaped.push_back(id);
-  std::erase_if(unreaped, [](pid_t each) { return waitpid(each, nullptr, WNOHANG) != 0; });
+  if (waitpid(id, nullptr, WNOHANG) != 0) return;
+  std::ignore = start_detached([id] {
+    while (waitpid(id, nullptr, 0) < 0 && errno == EINTR) {
+    }
+  });
 }
 
 /// 0: there is none.
