@@ -138,6 +138,21 @@ int number_in(const std::string& file) {
 
 }  // namespace
 
+int fork_without_handlers() {
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &before);
+  const pid_t id = fork();
+  for (int number = 1; id == 0 && number < NSIG; ++number) {
+    struct sigaction present{};
+    if (sigaction(number, nullptr, &present) == 0 && present.sa_handler != SIG_IGN)
+      signal(number, SIG_DFL);
+  }
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  return id;
+}
+
 void hide_mount(const char* path) {
   if (unshare(CLONE_NEWNS) != 0) return;
   // Only the mount above it stops passing changes on: containers may share others with the machine.
@@ -173,7 +188,7 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, const Opti
   std::vector<std::string> variables = options.environment;
   const std::vector<char*> arguments = pointers_to(words);
   const std::vector<char*> environment = pointers_to(variables);
-  const pid_t id = fork();
+  const pid_t id = fork_without_handlers();
   if (id < 0) return std::unexpected(uv_error(-errno, "starting " + options.arguments.front()));
   if (id == 0)
     become(options, streams, arguments.data(), variables.empty() ? environ : environment.data(),

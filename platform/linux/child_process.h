@@ -15,6 +15,10 @@
 
 namespace tripod::linux_os {
 
+/// fork(2) for a child that will call exec. It has none of this process's signal handlers: libuv's
+/// would pass a signal for the child on to the parent's loop.
+int fork_without_handlers();
+
 /// Between fork and exec: mounts of its own, without that one.
 void hide_mount(const char* path);
 

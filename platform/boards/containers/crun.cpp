@@ -18,6 +18,7 @@
 #include "platform/boards/containers/terminal_exec.h"
 #include "platform/boards/containers/unix_listener.h"
 #include "platform/boards/system/files.h"
+#include "platform/linux/child_process.h"
 #include "platform/linux/local_program.h"
 #include "platform/linux/net/tcp_network.h"
 #include "platform/linux/net/tcp_stream.h"
@@ -388,7 +389,7 @@ Result<> Crun::start_keeper() {
   std::vector<char*> arguments;
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
-  const int pid = ::fork();
+  const int pid = linux_os::fork_without_handlers();
   if (pid < 0) return os_failure("starting the container shim");
   if (pid == 0) {
     ::setsid();

@@ -485,7 +485,7 @@ Result<> Keeper::call_runtime(Kept& kept) {
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
   const int keeper = ::getpid();
-  const int pid = ::fork();
+  const int pid = linux_os::fork_without_handlers();
   if (pid < 0) return os_failure("starting crun");
   if (pid == 0) become(arguments.data(), ends, hidden_groups_, keeper);
   kept.runtime = pid;

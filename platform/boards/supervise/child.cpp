@@ -12,6 +12,7 @@
 #include "platform/base/check.h"
 #include "platform/base/text.h"
 #include "platform/boards/system/host.h"
+#include "platform/linux/child_process.h"
 
 namespace tripod::boards {
 namespace {
@@ -135,7 +136,7 @@ Result<Child> start_child(const ChildSpec& spec) {
       .high_cpu_weight = spec.high_cpu_weight,
       // Mapped files and stacks count here, so it is wider than what was asked for.
       .address_space_bytes_max = grouped ? 0 : 4 * spec.memory_bytes_max};
-  int pid = ::fork();
+  int pid = linux_os::fork_without_handlers();
   if (pid < 0) return os_failure("starting a process");
   if (pid == 0) become(prepared);
   return Child{pid, std::move(output.reader), std::move(heartbeat.reader)};

@@ -133,6 +133,17 @@ TEST(Child, a_signal_has_a_name) {
   EXPECT_EQ(ran.end.text, "signal 11 (Segmentation fault)");
 }
 
+TEST(Child, gets_a_signal_that_comes_before_its_program_has_begun) {
+  const auto before = ::signal(SIGUSR1, [](int) {});
+  for (int i = 0; i < 50 && !HasFailure(); ++i) {
+    signal_child(start_child({.program = "/bin/sleep", .arguments = {"5"}}).value().pid, SIGUSR1);
+    std::vector<ChildEnd> ends;
+    while (ends.empty()) ends = reap_children();
+    EXPECT_EQ(ends.front().signal, SIGUSR1);
+  }
+  ::signal(SIGUSR1, before);
+}
+
 TEST(Child, goes_first_when_memory_runs_out) {
   EXPECT_EQ(run_shell("cat /proc/self/oom_score_adj").output, "900\n");
 }
