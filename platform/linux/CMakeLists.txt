@@ -7,8 +7,8 @@ tripod_library(linux
     files/folder_reader.cpp files/implied_folders.cpp files/locked_folder.cpp
     files/tree_listing.cpp files/uncached_file.cpp
     files/tree_inspector.cpp files/working_directory.cpp net/name_service.cpp net/socket_activation.cpp
-    stream_relay.cpp
-    detached_thread.cpp local_program.cpp loop.cpp machine.cpp net/passage.cpp net/pipes.cpp net/poll_set.cpp net/relay.cpp
+    detached_thread.cpp stream_relay.cpp
+    local_program.cpp loop.cpp machine.cpp net/passage.cpp net/pipes.cpp net/poll_set.cpp net/relay.cpp
     net/socket_options.cpp net/tcp_network.cpp net/tcp_stream.cpp net/udp.cpp terminal.cpp worker_lane.cpp
   DEPS tripod_base tripod_os tripod_sqlite dep_uv dep_sqlite)
 # Linked only into programs that have no operator new of their own.

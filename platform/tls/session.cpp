@@ -338,7 +338,7 @@ Result<> Session::take_peer() {
     Logger(world_.log, "tls")
         .info("client certificate rejected", LogField("reason", peer_error().message));
   }
-  info_.has_untrusted_certificate = !info_.certificate;
+  info_.has_untrusted_certificate = !info_.certificate && !verdict_.is_trusted();
   return {};
 }
 
