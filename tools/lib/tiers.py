@@ -17,7 +17,8 @@ STRESS = {"outside", "fairness", "etcdctl_load", "attack_api", "api_bench", "bal
           "tls_table_go", "time_lapse", "alerts_faults", "manage_missed_rotation", "name_service", "console_jobs", "console_rescue",
           "apps_commands", "apps_verdicts", "console_apps", "local_authority", "local_names_lan", "ingress_kinds", "kubelet_certificates",
           "tools_drill", "backup_routes", "backup_starts", "manage_mistakes",
-          "storage_classes", "migrate_data", "migrate_export", "migrate_import", "migrate_stalls", "tls_ciphers", "kubelet_forms", "kubelet_forms_original"}
+          "storage_classes", "migrate_data", "migrate_export", "migrate_import", "migrate_stalls", "tls_ciphers",
+          "kubelet_forms", "kubelet_forms_original"}
 STRESS_PEERS = ["go", "go-kubernetes", "go-tls", "ntfy", "avahi"]  # no other tier needs them
 
 TIERS = ("smoke", "ci", "stress")
