@@ -42,6 +42,11 @@ def check_other_pods(t, name):
 
 
 def test_other_pods_start_stop_log_and_exec(t):
+    board, = t.cluster.run_init()
+    card = t.cluster.cards / board.name
+    t.cluster.insert_new_card(board, (card / "tripod.ini").read_text(), card / "pki")
+    t.cluster.start()
+    single_board.wait_ready(t)
     pod_steps.wait_nodes(t)
     pod_steps.import_image(t, IMAGE, image=tools_image())
     start(t, "nfs", SERVE, {"/export": {"emptyDir": {}}}, {"terminationGracePeriodSeconds": 30}, securityContext=PRIVILEGED)
