@@ -7,7 +7,7 @@ import pod_steps
 import single_board
 import stalled_mounts
 from boards_workloads import IMAGE, PRIVILEGED, start, tools_image, wait_log
-from harness import run, tripod_cluster
+from harness import Failure, run, tripod_cluster
 from pod_steps import apply, get, kubectl
 
 ON_REQUEST = True
@@ -27,6 +27,15 @@ def tripod(t, *words):
 def stalled_pods(t):
     problems = [json.dumps(each) for each in tripod(t, "status", "-o", "json").json()["problems"] if each["id"] == "MountNotAnswering"]
     return [name for name in (*MOUNTERS, "reader") if any(f"default/{name}" in each for each in problems)]
+
+
+def wait_for_mounts(t, name):
+    def log():
+        return kubectl(t, "logs", name, "-c", "main", check=False).out
+    try:
+        t.eventually(f"{name} has its mounts", lambda: "stalled" in log(), 90, 3)
+    except Failure as error:
+        raise Failure(f"{error}\n{log()}\n{kubectl(t, 'get', 'events', f'--field-selector=involvedObject.name={name}').out}") from None
 
 
 def check_other_pods(t, name):
@@ -60,14 +69,14 @@ def test_other_pods_start_stop_log_and_exec(t):
         volumes = stalled_mounts.sources(name, f"/mnt/{name}") | ({"nfs": share} if name == "by-fuse" else {})
         apply(t, *stalled_mounts.objects(name), stalled_mounts.mounter(name, IMAGE, volumes, stall))
     for name in MOUNTERS:
-        t.eventually(f"{name} has its mounts", lambda name=name: "stalled" in kubectl(t, "logs", name, "-c", "main", check=False).out, 600, 3)
+        wait_for_mounts(t, name)
     wait_log(t, "reader", "up")
     kubectl(t, "exec", "nfs", "--", "ip", "link", "set", "eth0", "down")
     for name in MOUNTERS:
         kubectl(t, "patch", "configmap", name, "-p", '{"data": {"key": "2"}}')
         kubectl(t, "label", "pod", name, "a=b")
     check_other_pods(t, "before")
-    changed = tripod(t, "config", "set", "network.dns-queries-per-second=1999", "--yes")  # restarts the server
+    changed = tripod(t, "config", "set", "network.dns-queries-per-second=1999")  # restarts the server
     assert changed.code == 0, changed
     t.eventually("the node answers", lambda: kubectl(t, "logs", "bystander", check=False).code == 0, 300, 3)
     check_other_pods(t, "after")
