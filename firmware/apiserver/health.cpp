@@ -53,6 +53,30 @@ Task<void> EtcdCheck::refresh() {
   refreshes_ = false;
 }
 
+std::vector<HealthCheck> post_start_checks(const StartProgress& progress) {
+  std::vector<HealthCheck> checks;
+  const auto add = [&](std::string name, const std::function<bool()>& holds) {
+    checks.push_back({std::move(name), true, [holds] { return check_condition(holds()); }});
+  };
+  const std::string hook = "poststarthook/";
+  for (const char* name :
+       {"start-apiserver-admission-initializer", "generic-apiserver-start-informers",
+        "start-apiextensions-informers", "start-apiextensions-controllers",
+        "start-service-ip-repair-controllers", "start-cluster-authentication-info-controller",
+        "start-kube-aggregator-informers", "apiservice-registration-controller",
+        "apiservice-status-local-available-controller",
+        "apiservice-status-remote-available-controller", "apiservice-openapi-controller",
+        "kube-apiserver-autoregistration"})
+    add(hook + name, progress.started);
+  add(hook + "crd-informer-synced", progress.definitions_loaded);
+  add("autoregister-completion", progress.definitions_loaded);  // discovery has every local group
+  add(hook + "storage-readiness", progress.caches_filled);
+  for (const char* name : {"start-system-namespaces-controller", "bootstrap-controller",
+                           "rbac/bootstrap-roles", "scheduling/bootstrap-system-priority-classes"})
+    add(hook + name, progress.bootstrapped);
+  return checks;
+}
+
 Task<Result<>> check_condition(bool holds) {
   if (!holds) co_return fail(ErrorCode::unavailable, "not yet");
   co_return Result<>{};

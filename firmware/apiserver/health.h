@@ -23,6 +23,17 @@ struct HealthCheck {
 /// A check that asks nobody.
 Task<Result<>> check_condition(bool holds);
 
+/// What a server's start has reached. Each stays true once it was.
+struct StartProgress {
+  std::function<bool()> started;  // its caches and background tasks run
+  std::function<bool()> definitions_loaded;
+  std::function<bool()> caches_filled;
+  std::function<bool()> bootstrapped;
+};
+
+/// The same under the names of kube-apiserver's post-start hooks, which clients ask for or exclude.
+std::vector<HealthCheck> post_start_checks(const StartProgress& progress);
+
 class Health {
  public:
   explicit Health(std::vector<HealthCheck> checks) : checks_(std::move(checks)) {}

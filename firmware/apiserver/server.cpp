@@ -377,10 +377,12 @@ std::vector<HealthCheck> Server::Impl::health_checks() {
   checks.push_back({"etcd", true, [this] { return etcd_check_.run(); }});
   checks.push_back(
       {"informer-sync", false, [this] { return check_condition(started_ && caches_ready()); }});
-  checks.push_back({"poststarthook/start-system-namespaces-controller", true,
-                    [this] { return check_condition(bootstrap_ && bootstrap_->done()); }});
-  checks.push_back({"poststarthook/rbac/bootstrap-roles", true,
-                    [this] { return check_condition(bootstrap_ && bootstrap_->done()); }});
+  const StartProgress progress{
+      .started = [this] { return started_; },
+      .definitions_loaded = [this] { return started_ && definitions_->ready(); },
+      .caches_filled = [this, was = false]() mutable { return was |= started_ && caches_ready(); },
+      .bootstrapped = [this] { return bootstrap_ && bootstrap_->done(); }};
+  std::ranges::move(post_start_checks(progress), std::back_inserter(checks));
   checks.push_back({"shutdown", false, [this] { return check_condition(!shutting_down_); }});
   return checks;
 }

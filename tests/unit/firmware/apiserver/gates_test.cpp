@@ -402,9 +402,15 @@ class StartWithoutEtcd : public ApiServerTest {
 
 TEST_F(StartWithoutEtcd, is_not_ready_until_its_caches_are_filled) {
   EXPECT_EQ(get("/readyz/informer-sync").code, 500);
+  EXPECT_EQ(get("/livez/poststarthook/generic-apiserver-start-informers").code, 200);
+  const std::array later{
+      "/livez/poststarthook/storage-readiness", "/healthz/autoregister-completion",
+      "/readyz/poststarthook/crd-informer-synced", "/readyz/poststarthook/bootstrap-controller"};
+  for (const char* path : later) EXPECT_EQ(get(path).code, 500) << path;
   etcd_.failure.reset();
   EXPECT_TRUE(loop_.run_until([&] { return server_.ready(); }, std::chrono::seconds(30)));
   EXPECT_EQ(get("/readyz/informer-sync").code, 200);
+  for (const char* path : later) EXPECT_EQ(get(path).code, 200) << path;
 }
 
 }  // namespace
