@@ -58,6 +58,8 @@ def sized(name, milli, mebibytes, lists=("requests", "limits")):
 def check_sizes(t, name_space, name, containers):
     now = wait_resized(t, name_space, name)
     assert "resources" not in now["spec"]
+    milli = sum(int(each["resources"]["requests"]["cpu"][:-1]) for each in containers)
+    assert now["status"]["allocatedResources"]["cpu"] == now["status"]["resources"]["requests"]["cpu"] == f"{milli}m", now["status"]
     for wanted, found in zip(containers, now["status"]["containerStatuses"], strict=True):
         resources = wanted["resources"]
         assert (found["resources"], found["allocatedResources"], found["restartCount"]) == (resources, resources["requests"], 0), found

@@ -5,6 +5,7 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/kubelet/making/bundle.h"
+#include "firmware/kubelet/making/resources.h"
 #include "firmware/kubelet/resize/allocation.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
@@ -294,10 +295,18 @@ void add_resize_status(const json::Value& pod, const PodView& view, const Status
       conditions.push_back(json::Object{{"type", one.type}, {"$patch", "delete"}});
     }
   }
-  if (json::find(pod, "spec", "resources") == nullptr || !view.resources.is_object()) return;
-  json::set(status, {"resources"}, view.resources);
-  json::set(status, {"allocatedResources"},
-            kube::to_json(kube::pod_amounts_with_overhead(*json::find(pod, "spec"), "requests")));
+}
+
+/// An update of the board does not rewrite the status of a pod that began without these fields.
+void add_pod_resources(const json::Value& pod, const PodView& view, json::Value& status) {
+  if (json::find(pod, "status", "startTime") && !json::find(pod, "status", "resources") &&
+      !json::find(pod, "spec", "resources") && kube::generation_of(pod) <= 1)
+    return;
+  json::set(status, {"resources"},
+            view.resources.is_object() ? view.resources : pod_resources(pod));
+  const kube::Amounts requests =
+      kube::pod_amounts_with_overhead(*json::find(pod, "spec"), "requests");
+  if (!requests.empty()) json::set(status, {"allocatedResources"}, kube::to_json(requests));
 }
 
 /// In place of what was there: these lists are merged otherwise.
@@ -372,6 +381,7 @@ json::Value make_status(const json::Value& pod, const PodView& view, const Statu
         pod, {"DisruptionTarget", true, "TerminationByKubelet", view.failed->message}, facts.now));
   }
   add_resize_status(pod, view, facts, status);
+  add_pod_resources(pod, view, status);
   // Of a pod that the node has refused, `kubectl get` shall show why, not "ContainerCreating".
   const bool refused = view.failed && !json::get_array(pod, "status", "containerStatuses") &&
                        std::ranges::none_of(members, [&](const Member& member) {
