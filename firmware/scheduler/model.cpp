@@ -220,6 +220,7 @@ PodInfo PodInfo::parse(const json::Value& pod) {
   PodInfo info;
   info.key = kube::key_of(pod);
   info.uid = kube::uid_of(pod);
+  info.generation = kube::generation_of(pod);
   info.controller_uid = kube::controller_uid(pod);
   info.node_name = json::get_string(pod, "spec", "nodeName");
   info.priority = json::get_int(pod, "spec", "priority").value_or(0);

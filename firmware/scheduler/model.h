@@ -110,6 +110,7 @@ struct PodInfo {
   std::string uid;
   std::string controller_uid;
   std::string node_name;
+  std::int64_t generation = 0;
   std::int64_t priority = 0;
   Resources requests;
   Resources scoring_requests;

@@ -567,7 +567,7 @@ Task<void> Scheduler::Session::evict(kube::ObjectPtr pod, PodPtr victim, std::st
   kube::Client& client = parts_.component.client();
   const auto [ns, name] = kube::split_key(victim->key);
   json::Value body = kube::disruption_patch(
-      "PreemptionByScheduler",
+      victim->generation, "PreemptionByScheduler",
       profile_of(*pod)->name + ": preempting to accommodate a higher priority pod",
       parts_.world.clock.wall_now());
   json::set(body, {"metadata", "uid"}, json::Value(victim->uid));

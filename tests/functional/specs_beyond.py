@@ -150,3 +150,13 @@ def test_api_and_kubelet_agree_on_who_a_caller_is(t):
     token = t.eventually("there is a token", lambda: t.kubectl("create", "token", "default").out.strip())
     for certificate in (foreign, expired):
         assert status_on(t, tripod_cluster.API_PORT, "/api", certificate, {"Authorization": f"Bearer {token}"}) == 200
+
+
+def test_an_eviction_for_a_taint_names_the_generation(t):
+    api, path = t.api(), f"/api/v1/namespaces/{t.namespace()}/pods"
+    api.must("POST", "/api/v1/nodes", {"metadata": {"name": "tainted"}, "spec": {"taints": [{"key": "leave", "effect": "NoExecute"}]}})
+    t.cleanups.callback(api.must, "DELETE", "/api/v1/nodes/tainted")
+    spec = {"nodeName": "tainted", "containers": [{"name": "main", "image": "app:1"}]}
+    t.eventually("the pod is accepted", lambda: t.request("POST", path, {"metadata": {"name": "p"}, "spec": spec}))
+    condition, = t.eventually("it is evicted", lambda: t.get(f"{path}/p")["status"].get("conditions"))
+    assert (condition["type"], condition["observedGeneration"]) == ("DisruptionTarget", 1), condition

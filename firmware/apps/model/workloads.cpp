@@ -40,7 +40,8 @@ std::int64_t replicas_of(const json::Value& owner) {
 
 /// `count`: how many of its pods are lost together.
 bool may_fail_job(const json::Value& job, json::Value pod, std::int64_t count, WallTime now) {
-  json::merge_over(pod, kube::disruption_patch("DeletionByTaintManager", "", now));
+  json::merge_over(
+      pod, kube::disruption_patch(kube::generation_of(pod), "DeletionByTaintManager", "", now));
   json::set(pod, {"status", "phase"}, "Failed");
   const controllers::jobs::Verdict policy = controllers::jobs::judge(job, pod);
   if (policy.action == "Ignore") return false;

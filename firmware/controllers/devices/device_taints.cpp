@@ -55,7 +55,7 @@ void keep_earlier(std::optional<WallTime>& first, std::optional<WallTime> other)
 void evict(const json::Value& pod, WallTime now, Decision& decision) {
   Write why =
       patch(kube::resources::pods, pod,
-            kube::disruption_patch("DeletionByDeviceTaintManager",
+            kube::disruption_patch(kube::generation_of(pod), "DeletionByDeviceTaintManager",
                                    "Device Taint manager: deleting due to NoExecute taint", now));
   why.subresource = "status";
   decision.writes.push_back(std::move(why));

@@ -20,7 +20,8 @@ Write force_remove(const json::Value& pod) {
 
 /// Nobody else will say that it has ended.
 Write end_orphan(const json::Value& pod, WallTime now) {
-  json::Value body = kube::disruption_patch("DeletionByPodGC", "PodGC: node no longer exists", now);
+  json::Value body = kube::disruption_patch(kube::generation_of(pod), "DeletionByPodGC",
+                                            "PodGC: node no longer exists", now);
   json::set(body, {"status", "phase"}, "Failed");
   Write write = patch(kube::resources::pods, pod, std::move(body));
   write.subresource = "status";

@@ -17,8 +17,8 @@ Decision force_deletion(const json::Value& pod, std::string_view node, WallTime 
   Decision decision;
   // A Job's finalizer keeps the pod until it has ended, and a podFailurePolicy reads the condition.
   if (json::get_array(pod, "metadata", "finalizers") != nullptr && !kube::is_pod_finished(pod)) {
-    json::Value status =
-        kube::disruption_patch("DeletionByTaintManager", "The node is fenced", now);
+    json::Value status = kube::disruption_patch(kube::generation_of(pod), "DeletionByTaintManager",
+                                                "The node is fenced", now);
     json::set(status, {"status", "phase"}, "Failed");
     decision.writes.emplace_back(patch(kube::resources::pods, pod, std::move(status))).subresource =
         "status";

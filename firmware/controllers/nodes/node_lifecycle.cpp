@@ -203,7 +203,7 @@ Decision NodeLifecycleController::reconcile(const std::string& key, WallTime now
     return decision;
   }
   Write why = patch(kube::resources::pods, *pod,
-                    kube::disruption_patch("DeletionByTaintManager",
+                    kube::disruption_patch(kube::generation_of(*pod), "DeletionByTaintManager",
                                            "Taint manager: deleting due to NoExecute taint", now));
   why.subresource = "status";
   decision.writes.push_back(std::move(why));

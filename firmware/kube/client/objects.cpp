@@ -46,11 +46,13 @@ bool is_pod_available(const json::Value& pod, std::chrono::seconds min_ready, Wa
   return false;
 }
 
-json::Value disruption_patch(std::string_view reason, std::string_view message, WallTime now) {
+json::Value disruption_patch(std::int64_t generation, std::string_view reason,
+                             std::string_view message, WallTime now) {
   json::Value body = json::Object();
   json::ensure_array(body, {"status", "conditions"})
       .push_back(json::Object{{"type", "DisruptionTarget"},
                               {"status", "True"},
+                              {"observedGeneration", generation},
                               {"reason", reason},
                               {"message", message},
                               {"lastTransitionTime", to_rfc3339(now)}});

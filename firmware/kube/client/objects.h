@@ -33,7 +33,8 @@ bool is_pod_available(const json::Value& pod, std::chrono::seconds min_ready, Wa
                       std::optional<Duration>* wait = nullptr);
 
 /// A patch of a pod's status that says why it is about to be deleted: condition DisruptionTarget.
-json::Value disruption_patch(std::string_view reason, std::string_view message, WallTime now);
+json::Value disruption_patch(std::int64_t generation, std::string_view reason,
+                             std::string_view message, WallTime now);
 
 /// Removes what no component of the board reads and no update needs to carry:
 /// metadata.managedFields.
