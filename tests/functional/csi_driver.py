@@ -91,6 +91,8 @@ class Driver(grpc.GenericRpcHandler):
             told["volume"] = text(fields, 1)
         if method == "NodeStageVolume":
             told |= {"attachment": texts(fields, 2), "secrets": texts(fields, 5), "context": texts(fields, 6), **capability(fields, 4)}
+            if "stage-error" in told["context"]:
+                context.abort(grpc.StatusCode[told["context"]["stage-error"]], "not staged")
             bind(self.volumes / told["volume"], text(fields, 3))
         elif method == "NodePublishVolume":
             told |= {"read_only": fields.get(6) == [1], "secrets": texts(fields, 7), "context": texts(fields, 8), **capability(fields, 5)}

@@ -1,5 +1,7 @@
 #include "firmware/kubelet/plugins/rpc.h"
 
+#include <algorithm>
+#include <array>
 #include <format>
 
 #include "platform/grpc/channel.h"
@@ -28,8 +30,13 @@ struct PluginConnection {
 };
 
 std::unexpected<Error> rpc_error(const grpc::Status& status) {
-  return fail(ErrorCode::unavailable, std::format("rpc error: code = {} desc = {}",
-                                                  grpc::name_of(status.code), status.message));
+  using enum grpc::StatusCode;
+  constexpr std::array uncertain{cancelled, deadline_exceeded, unavailable, resource_exhausted,
+                                 aborted};
+  const bool is_final = !std::ranges::contains(uncertain, status.code);
+  return fail(
+      is_final ? ErrorCode::invalid : ErrorCode::unavailable,
+      std::format("rpc error: code = {} desc = {}", grpc::name_of(status.code), status.message));
 }
 
 Task<Result<>> read_stream(grpc::Channel* channel, std::string method, OnPluginMessage on_message) {

@@ -10,6 +10,7 @@ namespace tripod::kubelet {
 /// For calls that do no work on devices or volumes.
 inline constexpr Duration plugin_timeout = std::chrono::seconds(10);
 
+/// Fails with `invalid` if the plugin has refused the call. After another error it may be at work.
 Task<Result<Bytes>> call_plugin(Commons* commons, std::string socket, std::string method,
                                 Bytes request, Duration timeout = plugin_timeout);
 

@@ -237,7 +237,7 @@ Task<Result<std::string>> Csi::publish(Order order) {
   co_return target;
 }
 
-/// It is written down first: whatever becomes of a call, the driver is asked to undo it.
+/// It is written down first: the driver is asked to undo every call that it has not refused.
 Task<Result<>> Csi::mount(const Order* order, const csi::Driver* driver,
                           const csi::Volume* volume) {
   CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
@@ -251,14 +251,17 @@ Task<Result<>> Csi::mount(const Order* order, const csi::Driver* driver,
       return {};
     return ground.make_folder(volume->staging, 0750, {});
   }));
+  const auto known = volumes_.find(volume->target);
+  const bool was_untouched = known == volumes_.end() || known->second.refused;
   volumes_[volume->target] = *volume;
   if (volume->attached) CO_TRY(co_await tell_use());
-  if (!volume->staging.empty()) {
-    const csi::Texts texts = CO_TRY(co_await secrets(order, "nodeStageSecretRef"));
-    CO_TRY(co_await drivers_.call(driver->endpoint, "NodeStageVolume",
-                                  csi::stage_request(*driver, *volume, texts)));
-  }
-  co_return Result<>{};
+  if (volume->staging.empty()) co_return Result<>{};
+  const csi::Texts texts = CO_TRY(co_await secrets(order, "nodeStageSecretRef"));
+  const Result<Bytes> staged = co_await drivers_.call(driver->endpoint, "NodeStageVolume",
+                                                      csi::stage_request(*driver, *volume, texts));
+  if (staged) co_return Result<>{};
+  volumes_[volume->target].refused = was_untouched && staged.error() == ErrorCode::invalid;
+  co_return std::unexpected(staged.error());
 }
 
 Task<Result<>> Csi::call_publish(const Order* order, const csi::Driver* driver, csi::Volume volume,
@@ -309,18 +312,21 @@ Task<Result<>> Csi::release(std::string pod_uid) {
 }
 
 Task<Result<>> Csi::unmount(csi::Volume volume) {
-  const csi::Driver driver = CO_TRY(drivers_.find(volume.driver));
-  CO_TRY(
-      co_await drivers_.call(driver.endpoint, "NodeUnpublishVolume",
-                             csi::removal_request(volume.handle, driver.own_path(volume.target))));
   const bool last = std::ranges::none_of(volumes_, [&](const auto& entry) {
-    return entry.first != volume.target && entry.second.staging == volume.staging;
+    return entry.first != volume.target && entry.second.staging == volume.staging &&
+           !entry.second.refused;
   });
   const bool unstage = last && !volume.staging.empty();
-  if (unstage) {
+  if (!volume.refused) {
+    const csi::Driver driver = CO_TRY(drivers_.find(volume.driver));
     CO_TRY(co_await drivers_.call(
-        driver.endpoint, "NodeUnstageVolume",
-        csi::removal_request(volume.handle, driver.own_path(volume.staging))));
+        driver.endpoint, "NodeUnpublishVolume",
+        csi::removal_request(volume.handle, driver.own_path(volume.target))));
+    if (unstage) {
+      CO_TRY(co_await drivers_.call(
+          driver.endpoint, "NodeUnstageVolume",
+          csi::removal_request(volume.handle, driver.own_path(volume.staging))));
+    }
   }
   if (unstage) CO_TRY(co_await remove_with_mounts(&commons_, folder_above(volume.staging)));
   CO_TRY(co_await remove_with_mounts(&commons_, folder_above(volume.target)));

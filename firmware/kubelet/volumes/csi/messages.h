@@ -41,6 +41,7 @@ struct Volume {
   std::string target;        // where the driver mounts it for the pod
   std::string staging = {};  // where it mounts it for the node; empty: it does not
   bool attached = false;     // it has a VolumeAttachment
+  bool refused = false;      // the driver has refused every call to stage it for this target
   // What is below is needed only for mounting.
   std::string access_mode = {};  // of Kubernetes: "ReadWriteOnce"
   std::string file_system = {};
