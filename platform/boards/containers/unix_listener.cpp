@@ -1,12 +1,9 @@
 #include "platform/boards/containers/unix_listener.h"
 
-#include <fcntl.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
-#include <format>
-
+#include "platform/boards/containers/descriptor_passing.h"
 #include "platform/boards/system/files.h"
 #include "platform/linux/net/tcp_stream.h"
 
@@ -35,18 +32,9 @@ class UnixListener final : public os::Listener {
 
 Result<std::unique_ptr<os::Listener>> listen_unix(linux_os::Loop& loop, const std::string& path,
                                                   os::Network::Accept accept) {
-  const std::size_t slash = path.rfind('/');
-  const Descriptor folder = TRY(open_file(path.substr(0, slash), O_PATH | O_DIRECTORY));
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  std::format("/proc/self/fd/{}{}", folder.get(), path.substr(slash))
-      .copy(address.sun_path, sizeof address.sun_path - 1);
   ::unlink(path.c_str());
-  Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (!socket ||
-      ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
-      ::listen(socket.get(), SOMAXCONN) != 0)
-    return os_failure("listening at " + path);
+  Descriptor socket = TRY(open_unix_socket(path, SOCK_STREAM, ::bind));
+  if (::listen(socket.get(), SOMAXCONN) != 0) return os_failure("listening at " + path);
   return std::make_unique<UnixListener>(loop, std::move(socket), std::move(accept));
 }
 
