@@ -128,7 +128,8 @@ const json::Value& unread_of_pods() {
                             "livenessProbe": null, "readinessProbe": null, "startupProbe": null,
                             "securityContext": null, "imagePullPolicy": null,
                             "terminationMessagePath": null, "terminationMessagePolicy": null}},
-    "status": {"hostIPs": null, "containerStatuses": {"volumeMounts": null, "resources": null}}})");
+    "status": {"hostIPs": null, "resources": null, "allocatedResources": null,
+               "containerStatuses": {"volumeMounts": null, "resources": null}}})");
   return unread;
 }
 
@@ -140,7 +141,8 @@ void prune_pod(json::Value& pod) {
     prune_spec(pod, *spec);
   json::Value* status = json::find(pod, "status");
   if (!status || !status->is_object()) return;
-  for (std::string_view field : {"ephemeralContainerStatuses", "hostIPs"})
+  for (std::string_view field :
+       {"ephemeralContainerStatuses", "hostIPs", "resources", "allocatedResources"})
     json::drop_field(status, field);
   prune_conditions(json::find(pod, "status", "conditions"));
   prune_container_statuses(json::find(pod, "status", "containerStatuses"));
