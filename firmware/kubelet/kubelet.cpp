@@ -138,6 +138,7 @@ void Kubelet::on_devices_changed() {
 
 Task<void> Kubelet::poll_plugins() {
   PluginWatcher watcher(commons_, {{"CSIPlugin", &csi_.drivers()}, {"DRAPlugin", &dra_}});
+  living_->spawn(csi_.retry_unstaging());
   do {
     co_await watcher.poll();
     co_await csi_.report_use();

@@ -104,6 +104,8 @@ class Driver(grpc.GenericRpcHandler):
                 os.mknod(text(fields, 4), 0o20600, os.stat("/dev/zero").st_rdev)
         elif method == "NodeExpandVolume":
             told |= {"bytes": fields_of(fields[3][0])[1][0], "mounted": is_mounted(text(fields, 2)), "secrets": texts(fields, 6)}
+        elif method == "NodeUnstageVolume" and (self.volumes / "busy").exists():
+            context.abort(grpc.StatusCode.INTERNAL, "busy")
         elif method in ("NodeUnpublishVolume", "NodeUnstageVolume") and is_mounted(text(fields, 2)):
             subprocess.run(["umount", text(fields, 2)], check=True)
         os.write(1, json.dumps(told).encode() + b"\n")

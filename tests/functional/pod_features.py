@@ -250,23 +250,43 @@ def test_volumes_of_a_csi_driver(t):
     delete(t, name_space, "refuse")
 
 
+def use_volume(t, name_space, name, attributes):
+    """A pod with a claim of a driver that needs no attachments."""
+    size = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}
+    t.kubectl("delete", "csidriver", DRIVER, "--ignore-not-found")
+    apply(t, name_space, {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": DRIVER}, "spec": {"attachRequired": False}},
+          {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
+              **size, "capacity": {"storage": "1Gi"}, "csi": {"driver": DRIVER, "volumeHandle": name, "volumeAttributes": attributes}}},
+          {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name},
+           "spec": {**size, "volumeName": name, "resources": {"requests": {"storage": "1Gi"}}}},
+          pod(name, "exec sleep 1d", container={"volumeMounts": [{"name": "v", "mountPath": "/v"}]},
+              volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": name}}]))
+
+
 def test_a_volume_that_the_driver_refused_to_stage_is_not_unstaged(t):
     name_space, driver = fresh_namespace(t), start_driver(t)
-    t.kubectl("delete", "csidriver", DRIVER, "--ignore-not-found")
-    apply(t, name_space, {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": DRIVER}, "spec": {"attachRequired": False}})
-    size = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}
     for name, code in (("refused", "INVALID_ARGUMENT"), ("uncertain", "ABORTED")):
-        apply(t, name_space,
-              {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
-                  **size, "capacity": {"storage": "1Gi"}, "csi": {"driver": DRIVER, "volumeHandle": name, "volumeAttributes": {"stage-error": code}}}},
-              {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name},
-               "spec": {**size, "volumeName": name, "resources": {"requests": {"storage": "1Gi"}}}},
-              pod(name, "true", container={"volumeMounts": [{"name": "v", "mountPath": "/v"}]},
-                  volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": name}}]))
+        use_volume(t, name_space, name, {"stage-error": code})
         t.eventually("the driver has answered", lambda name=name: "not staged" in events(t, name_space, name), PATIENCE)
         delete(t, name_space, name)
     t.eventually("only the call that may have had an effect is undone", lambda: [(call["method"], call["volume"]) for call in calls(driver)] == [
         ("NodeUnpublishVolume", "uncertain"), ("NodeUnstageVolume", "uncertain")], PATIENCE)
+
+
+def test_a_pod_goes_while_its_volume_cannot_be_unstaged(t):
+    name_space, driver, busy = fresh_namespace(t), start_driver(t), t.cluster.folder / "volumes/busy"
+    use_volume(t, name_space, "staged", {})
+    wait_phase(t, name_space, "staged", "Running")
+    busy.touch()
+    t.cleanups.callback(busy.unlink, missing_ok=True)
+    delete(t, name_space, "staged")
+    assert [call["method"] for call in calls(driver)][-1] == "NodeUnpublishVolume"
+    driver.stop()
+    restart_server(t)
+    busy.unlink()
+    driver = start_driver(t)
+    t.eventually("the next server unstages it", lambda: calls(driver) == [{"method": "NodeUnstageVolume", "volume": "staged"}], PATIENCE)
+    t.eventually("nothing is left", lambda: not list((t.cluster.board(1).data / "kubelet/plugins/kubernetes.io/csi" / DRIVER).iterdir()), PATIENCE)
 
 
 def test_a_static_pod_has_a_mirror(t):

@@ -15,6 +15,7 @@ namespace {
 constexpr kube::Resource attachments{"storage.k8s.io", "v1", "volumeattachments",
                                      "VolumeAttachment", false};
 constexpr std::size_t record_bytes_max = 64 * 1024;
+constexpr std::chrono::seconds unstage_retry_period{10};
 
 std::string volumes_folder(const Commons& commons, std::string_view pod_uid) {
   return commons.disk_folder(pod_uid) + "/volumes/kubernetes.io~csi";
@@ -67,6 +68,21 @@ std::string record_of(const csi::Volume& volume) {
   return json::serialize(record);
 }
 
+std::string drivers_folder(const Commons& commons) {
+  return commons.options.folder + "/plugins/kubernetes.io/csi";
+}
+
+std::optional<csi::Volume> read_record(os::PodGround& ground, const std::string& folder) {
+  const auto file = ground.read_piece(folder + "/vol_data.json", 0, record_bytes_max);
+  const auto record = json::parse(file ? file->bytes : "");
+  if (!record) return std::nullopt;
+  return csi::Volume{.driver = std::string(json::get_string(*record, "driverName")),
+                     .handle = std::string(json::get_string(*record, "volumeHandle")),
+                     .target = {},
+                     .staging = std::string(json::get_string(*record, "stagingPath")),
+                     .attached = json::get_bool(*record, "attached")};
+}
+
 std::string unique_name(const csi::Volume& volume) {
   return std::format("kubernetes.io/csi/{}^{}", volume.driver, volume.handle);
 }
@@ -90,15 +106,18 @@ Task<Result<>> Csi::restore() {
       for (const std::string& name :
            TRY(os::empty_if_missing(ground.names_in(volumes_folder(commons_, uid))))) {
         const std::string folder = std::format("{}/{}", volumes_folder(commons_, uid), name);
-        const auto file = ground.read_piece(folder + "/vol_data.json", 0, record_bytes_max);
-        const auto record = json::parse(file ? file->bytes : "");
-        if (!record) continue;
-        found[folder + "/mount"] = {
-            .driver = std::string(json::get_string(*record, "driverName")),
-            .handle = std::string(json::get_string(*record, "volumeHandle")),
-            .target = folder + "/mount",
-            .staging = std::string(json::get_string(*record, "stagingPath")),
-            .attached = json::get_bool(*record, "attached")};
+        auto volume = read_record(ground, folder);
+        if (!volume) continue;
+        volume->target = folder + "/mount";
+        found[folder + "/mount"] = std::move(*volume);
+      }
+    }
+    for (const std::string& driver :
+         os::empty_on_error(ground.names_in(drivers_folder(commons_)))) {
+      const std::string folder = std::format("{}/{}", drivers_folder(commons_), driver);
+      for (const std::string& name : os::empty_on_error(ground.names_in(folder))) {
+        const auto volume = read_record(ground, std::format("{}/{}", folder, name));
+        if (volume && !volume->staging.empty()) found[volume->staging] = *volume;
       }
     }
     return found;
@@ -169,9 +188,8 @@ Task<Result<csi::Volume>> Csi::describe(const Order* order, const csi::Driver* d
   volume.block = json::get_string(*order->persistent, "spec", "volumeMode") == "Block";
   volume.mount_options = list_of(json::get_array(*order->persistent, "spec", "mountOptions"));
   if (driver->stages) {
-    volume.staging =
-        std::format("{}/plugins/kubernetes.io/csi/{}/{}/globalmount", commons_.options.folder,
-                    driver->name, to_hex(sha256(volume.handle)));
+    volume.staging = std::format("{}/{}/{}/globalmount", drivers_folder(commons_), driver->name,
+                                 to_hex(sha256(volume.handle)));
   }
   volume.attached = settings->is_null() || json::get_bool(*settings, "spec", "attachRequired");
   if (!volume.attached) co_return volume;
@@ -311,24 +329,68 @@ Task<Result<>> Csi::release(std::string pod_uid) {
   }
 }
 
-Task<Result<>> Csi::unmount(csi::Volume volume) {
-  const bool last = std::ranges::none_of(volumes_, [&](const auto& entry) {
-    return entry.first != volume.target && entry.second.staging == volume.staging &&
-           !entry.second.refused;
+bool Csi::is_staged_for_another_pod(const csi::Volume& volume) const {
+  return std::ranges::any_of(volumes_, [&](const auto& entry) {
+    const csi::Volume& other = entry.second;
+    return other.staging == volume.staging && !other.target.empty() &&
+           other.target != volume.target && !other.refused;
   });
-  const bool unstage = last && !volume.staging.empty();
+}
+
+Task<Result<>> Csi::unstage(csi::Volume volume) {
+  const csi::Driver driver = CO_TRY(drivers_.find(volume.driver));
+  CO_TRY(
+      co_await drivers_.call(driver.endpoint, "NodeUnstageVolume",
+                             csi::removal_request(volume.handle, driver.own_path(volume.staging))));
+  CO_TRY(co_await remove_with_mounts(&commons_, folder_above(volume.staging)));
+  volumes_.erase(volume.staging);
+  if (volume.attached) use_told_ = false;
+  co_return Result<>{};
+}
+
+/// The pod may go meanwhile. The node keeps the volume in use, so that it is not detached.
+Task<Result<>> Csi::defer_unstage(csi::Volume volume, Error why) {
+  commons_.log.warn("a volume stays staged", LogField("volume", volume.handle),
+                    LogField("why", why.message));
+  CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
+    const std::string folder = folder_above(volume.staging);
+    TRY(commons_.ground.make_folder(folder, 0750, {}));
+    return commons_.ground.write_file(folder + "/vol_data.json", record_of(volume), 0600, {});
+  }));
+  volume.target.clear();
+  volumes_[volume.staging] = volume;
+  co_return Result<>{};
+}
+
+Task<void> Csi::retry_unstaging() {
+  while (co_await async::sleep_for(commons_.world.clock, unstage_retry_period)) {
+    std::vector<csi::Volume> deferred;
+    for (const auto& [path, volume] : volumes_)
+      if (volume.target.empty()) deferred.push_back(volume);
+    for (const csi::Volume& volume : deferred) {
+      if (!volumes_.contains(volume.staging) || is_staged_for_another_pod(volume) ||
+          !busy_.insert(unique_name(volume)).second)
+        continue;
+      std::ignore = co_await unstage(volume);
+      busy_.erase(unique_name(volume));
+    }
+  }
+}
+
+Task<Result<>> Csi::unmount(csi::Volume volume) {
   if (!volume.refused) {
     const csi::Driver driver = CO_TRY(drivers_.find(volume.driver));
     CO_TRY(co_await drivers_.call(
         driver.endpoint, "NodeUnpublishVolume",
         csi::removal_request(volume.handle, driver.own_path(volume.target))));
-    if (unstage) {
-      CO_TRY(co_await drivers_.call(
-          driver.endpoint, "NodeUnstageVolume",
-          csi::removal_request(volume.handle, driver.own_path(volume.staging))));
-    }
   }
-  if (unstage) CO_TRY(co_await remove_with_mounts(&commons_, folder_above(volume.staging)));
+  const bool is_last = !volume.staging.empty() && !is_staged_for_another_pod(volume);
+  if (is_last && !volume.refused) {
+    const Result<> unstaged = co_await unstage(volume);
+    if (!unstaged) CO_TRY(co_await defer_unstage(volume, unstaged.error()));
+  } else if (is_last && !volumes_.contains(volume.staging)) {
+    CO_TRY(co_await remove_with_mounts(&commons_, folder_above(volume.staging)));
+  }
   CO_TRY(co_await remove_with_mounts(&commons_, folder_above(volume.target)));
   volumes_.erase(volume.target);
   if (volume.attached) use_told_ = false;

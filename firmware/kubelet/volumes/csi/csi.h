@@ -16,6 +16,8 @@ class Csi {
   Task<Result<>> restore();
   /// Updates status.volumesInUse of the node, if that is due.
   Task<void> report_use();
+  /// Of volumes whose last pod is gone. Until its scope is cancelled.
+  Task<void> retry_unstaging();
   csi::Drivers& drivers() { return drivers_; }
 
   struct Order {
@@ -43,13 +45,17 @@ class Csi {
                               const json::Value* settings);
   Task<Result<>> expand(const Order* order, const csi::Driver* driver, const csi::Volume* volume);
   Task<Result<>> unmount(csi::Volume volume);
+  bool is_staged_for_another_pod(const csi::Volume& volume) const;
+  Task<Result<>> unstage(csi::Volume volume);
+  Task<Result<>> defer_unstage(csi::Volume volume, Error why);
   /// status.volumesInUse of the node: what must not be detached.
   Task<Result<>> tell_use();
 
   Commons& commons_;
   csi::Drivers drivers_;
-  std::map<std::string, csi::Volume> volumes_;  // by target; published, or perhaps so
-  std::set<std::string> busy_;                  // handles that a driver is being asked about
+  /// By target: published, or perhaps so. By staging path, without a target: to be unstaged.
+  std::map<std::string, csi::Volume> volumes_;
+  std::set<std::string> busy_;  // handles that a driver is being asked about
   bool use_told_ = false;
 };
 
