@@ -246,7 +246,14 @@ Decision AttachmentController::reconcile(const std::string& key, WallTime now) {
       const kube::ObjectPtr claim = claims_.get(kube::make_key(kube::namespace_of(*pod), name));
       const kube::ObjectPtr volume = claim ? volumes_.get(volume_name_of(*claim)) : nullptr;
       // Any claim can name any volume; only the volume says whose it is.
-      if (volume && is_for(*volume, *claim) && needs_attaching(*volume))
+      if (!volume || !is_for(*volume, *claim)) continue;
+      // The driver may still depend on an attachment from before its CSIDriver was replaced.
+      const bool is_mounting =
+          json::get_string(*pod, "status", "phase") == "Pending" &&
+          std::ranges::any_of(view.attachments, [&](const kube::ObjectPtr& each) {
+            return volume_of(*each) == kube::name_of(*volume) && !kube::is_deleting(*each);
+          });
+      if (needs_attaching(*volume) || is_mounting)
         view.wanted[std::string(kube::name_of(*volume))] = pod;
     }
   }
