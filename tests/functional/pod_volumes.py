@@ -252,3 +252,13 @@ def test_csi_tokens_fs_group_expansion_and_block_volumes(t):
     run_pod(t, name_space, with_volume("fixed", "! touch /v/file", fixed))
     assert [call["read_only"] for call in calls(driver) if (call["method"], call["volume"]) == ("NodePublishVolume", "fixed")] == [True]
     delete(t, name_space, "grows", "raw", "fixed")
+
+
+def test_a_pod_with_an_ephemeral_claim_can_be_deleted_in_the_foreground(t):
+    name_space = fresh_namespace(t)
+    template = {"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}}
+    apply(t, name_space, pod("p", "exec sleep 1d", container={"volumeMounts": [{"name": "v", "mountPath": "/v"}]},
+                             volumes=[{"name": "v", "ephemeral": {"volumeClaimTemplate": template}}]))
+    wait_phase(t, name_space, "p", "Running")
+    t.kubectl("delete", "pod", "p", "-n", name_space, "--cascade=foreground", "--wait=false")
+    t.eventually("both are gone", lambda: not t.kubectl("get", "pods,pvc", "-n", name_space, "-o", "name").out, PATIENCE)

@@ -16,6 +16,11 @@ std::string with(std::string_view prefix, std::string_view key) {
   return std::string(prefix) + std::string(key);
 }
 
+/// Only finalizers keep it.
+bool is_shut_down(const json::Value& pod) {
+  return json::get_int(pod, "metadata", "deletionGracePeriodSeconds") == 0;
+}
+
 }  // namespace
 
 VolumeController::VolumeController(Hub& hub, bool has_local_provisioner)
@@ -66,7 +71,7 @@ void VolumeController::retry_unbound() {
 
 void VolumeController::on_pod(const kube::Change& change) {
   const json::Value& pod = change.latest();
-  if (!change.now) {
+  if (!change.now || is_shut_down(pod)) {
     for (const std::string& name : claims_of(pod))
       queue().add(with(claim_prefix, kube::make_key(kube::namespace_of(pod), name)));
   } else if (!change.before && !claims_to_make(pod).empty()) {
@@ -79,8 +84,10 @@ Decision VolumeController::look_at_claim(const std::string& key, WallTime now) {
   if (!claim) return {};
   // A pod without a node starts nowhere once its claim is being deleted.
   const auto users = pods_.by_index("claim", key);
-  const bool in_use = std::ranges::any_of(users, [](const kube::ObjectPtr& pod) {
-    return !json::get_string(*pod, "spec", "nodeName").empty();
+  const bool in_use = std::ranges::any_of(users, [&](const kube::ObjectPtr& pod) {
+    // A pod that is deleted in the foreground waits for its ephemeral claims.
+    const bool is_owner = kube::controller_uid(*claim) == kube::uid_of(*pod);
+    return !json::get_string(*pod, "spec", "nodeName").empty() && !(is_owner && is_shut_down(*pod));
   });
   if (auto write = protect_claim(*claim, in_use)) {
     Decision decision;
