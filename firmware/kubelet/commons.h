@@ -47,6 +47,7 @@ struct Commons {
   ObjectReader objects{api};
   MemoryBudget memory_budget{};
   std::multimap<std::string, std::string> volume_users = {};  // pod uids by a local volume's path
+  std::map<std::string, std::string> exclusive_users = {};    // pod uids by ReadWriteOncePod volume
 
   /// Work with the ground, beside the loop.
   template <typename Work>

@@ -299,6 +299,8 @@ Task<Result<>> Kubelet::restore() {
     const std::string uid(kube::uid_of(*pod));
     for (const json::Value& path : json::items_of(record, "localVolumes"))
       commons_.volume_users.emplace(json::as_string(path), uid);
+    for (const json::Value& volume : json::items_of(record, "exclusiveVolumes"))
+      commons_.exclusive_users.emplace(json::as_string(volume), uid);
     PodView view;
     view.placed = json::get_bool(record, "placed");
     if (const json::Value* resources = json::find(record, "resources")) view.resources = *resources;

@@ -649,7 +649,9 @@ Task<void> PodWorker::finish() {
   finished_ = true;
   for (auto& [name, own] : view_.containers) own.again = false;
   commons_.memory_budget.release_pod(uid);
-  std::erase_if(commons_.volume_users, [&](const auto& user) { return user.second == uid; });
+  const auto is_own = [&](const auto& user) { return user.second == uid; };
+  std::erase_if(commons_.volume_users, is_own);
+  std::erase_if(commons_.exclusive_users, is_own);
   // What had ended before this program knew of it is told already.
   if (!std::exchange(view_.placed, false) && kube::is_pod_finished(*pod_)) co_return;
   report(true);

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import image_files
 from harness import Skip, run
-from pod_features import DRIVER, PATIENCE as TIMEOUT, calls, delete, logs, restart_server, start_driver
+from pod_features import DRIVER, PATIENCE as TIMEOUT, calls, delete, events, logs, restart_server, start_driver
 from pod_lab import apply, busybox_image, fresh_namespace, pod, status, wait_phase
 from small_machine import SmallBoards
 
@@ -261,4 +261,22 @@ def test_a_pod_with_an_ephemeral_claim_can_be_deleted_in_the_foreground(t):
                              volumes=[{"name": "v", "ephemeral": {"volumeClaimTemplate": template}}]))
     wait_phase(t, name_space, "p", "Running")
     t.kubectl("delete", "pod", "p", "-n", name_space, "--cascade=foreground", "--wait=false")
-    t.eventually("both are gone", lambda: not t.kubectl("get", "pods,pvc", "-n", name_space, "-o", "name").out, PATIENCE)
+    t.eventually("both are gone", lambda: not t.kubectl("get", "pods,pvc", "-n", name_space, "-o", "name").out, TIMEOUT)
+
+
+def test_a_claim_for_one_pod_is_kept_from_a_second_that_names_the_node(t):
+    name_space = fresh_namespace(t)
+    spec = {"container": {"volumeMounts": [{"name": "v", "mountPath": "/v"}]}, "volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]}
+    apply(t, name_space, {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "c"},
+                          "spec": {"accessModes": ["ReadWriteOncePod"], "resources": {"requests": {"storage": "1Mi"}}}},
+          pod("first", "exec sleep 1d", **spec))
+    wait_phase(t, name_space, "first", "Running")
+    apply(t, name_space, pod("second", "exec sleep 1d", nodeName=t.cluster.board(1).name, **spec))
+    t.eventually("the second waits", lambda: "already in use by another pod" in events(t, name_space, "second"), TIMEOUT)
+    restart_server(t)
+    apply(t, name_space, pod("third", "exec sleep 1d", nodeName=t.cluster.board(1).name, **spec))
+    t.eventually("the next server knows the user", lambda: "already in use by another pod" in events(t, name_space, "third"), TIMEOUT)
+    delete(t, name_space, "third")
+    assert status(t, name_space, "second")["phase"] == "Pending"
+    delete(t, name_space, "first")
+    wait_phase(t, name_space, "second", "Running")

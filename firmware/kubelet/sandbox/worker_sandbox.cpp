@@ -116,6 +116,9 @@ Task<Result<>> PodWorker::keep_record() {
   json::Array& volumes = record["localVolumes"].emplace_array();
   for (const auto& [path, uid] : commons_.volume_users)
     if (uid == kube::uid_of(*pod_)) volumes.emplace_back(path);
+  json::Array& exclusive = record["exclusiveVolumes"].emplace_array();
+  for (const auto& [volume, uid] : commons_.exclusive_users)
+    if (uid == kube::uid_of(*pod_)) exclusive.emplace_back(volume);
   if (view_.failed)
     record["failed"] =
         json::Object{{"reason", view_.failed->reason}, {"message", view_.failed->message}};

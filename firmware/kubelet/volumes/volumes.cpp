@@ -150,6 +150,15 @@ std::vector<const json::Value*> in_claim_order(const json::Array& volumes) {
   return ordered;
 }
 
+/// False if only one pod may have it, and another does. The scheduler misses pods with a nodeName.
+bool take_volume(Commons& commons, const json::Value& pod, const json::Value& volume) {
+  if (!std::ranges::contains(json::items_of(volume, "spec", "accessModes"),
+                             json::Value("ReadWriteOncePod")))
+    return true;
+  const std::string_view uid = kube::uid_of(pod);
+  return commons.exclusive_users.emplace(kube::name_of(volume), uid).first->second == uid;
+}
+
 }  // namespace
 
 std::string PodVolumes::path_of(std::string_view volume) const {
@@ -395,6 +404,11 @@ Task<Result<>> PodVolumes::find_claimed(kube::ObjectPtr pod, std::string name, s
   if (!bound) co_return fail(ErrorCode::unavailable, bound.error().message);
   if (json::get_string(*bound, "spec", "volumeMode") == "Block") block_.insert(name);
   CO_TRY(check_volume_mode(*pod, name, is_block(name)));
+  if (!take_volume(commons_, *pod, *bound) &&
+      !co_await commons_.on_lane([&] { return has_sandbox(commons_, *pod); }))
+    co_return fail(ErrorCode::unavailable,
+                   "volume uses the ReadWriteOncePod access mode and is already in use by another "
+                   "pod");
   if (const json::Value* source = json::find(*bound, "spec", "nfs")) {
     CO_TRY(co_await mount_nfs(pod, name, source, &*bound));
     co_return co_await bind_for_backups(pod, std::move(name), volume);
