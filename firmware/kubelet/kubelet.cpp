@@ -470,6 +470,8 @@ bool Kubelet::has_port_of(const json::Value& pod) const {
 kube::Amounts Kubelet::requested() const {
   kube::Amounts all;
   for (const kube::ObjectPtr& pod : active_pods()) {
+    // The scheduler has given its room to others.
+    if (workers_.at(std::string(kube::uid_of(*pod)))->worker.removed()) continue;
     kube::add(all, kube::pod_amounts_with_overhead(*json::find(*pod, "spec"), "requests"));
     kube::add(all, {{"pods", kube::Quantity::from_int(1)}});
   }

@@ -43,6 +43,8 @@ class PodWorker {
   const kube::ObjectPtr& object() const { return pod_; }
   const PodView& view() const { return view_; }
   const PodVolumes& volumes() const { return volumes_; }
+  /// The API server no longer has the pod, although its containers may still be ending.
+  bool removed() const { return removed_; }
   bool gone() const { return gone_; }
   /// The pod has finished, and the API server has its last status. Only its logs are left here.
   bool retired() const { return retired_; }

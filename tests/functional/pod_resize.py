@@ -110,3 +110,14 @@ def test_the_node_describes_itself(t):
     assert t.kubectl("get", "--raw", f"{kubelet}/configz").json()["kubeletconfig"]["maxPods"] == int(node["status"]["capacity"]["pods"])
     for path, line in ((f"{kubelet}/flagz", "cluster-domain=cluster.local"), ("/flagz", "authorization-mode="), ("/statusz", "version: 1.36")):
         assert line in t.kubectl("get", "--raw", path).out
+
+
+def test_a_pod_that_is_deleted_by_force_leaves_its_room_at_once(t):
+    name_space, node = fresh_namespace(t), t.cluster.board(1).name
+    t.api().must("PATCH", f"/api/v1/nodes/{node}/status", {"status": {"capacity": {"example.com/seat": "1"}}})
+    seat = {"container": {"resources": {"limits": {"example.com/seat": "1"}}}}
+    apply(t, name_space, pod("slow", "exec sleep 1d", **seat), pod("next", "exec sleep 1d", schedulingGates=[{"name": "example.com/wait"}], **seat))
+    wait_phase(t, name_space, "slow", "Running")
+    t.kubectl("patch", "pod", "next", "-n", name_space, "-p", '{"spec": {"schedulingGates": null}}')
+    t.kubectl("delete", "pod", "slow", "-n", name_space, "--force")
+    wait_phase(t, name_space, "next", "Running")
