@@ -103,6 +103,8 @@ class Driver(grpc.GenericRpcHandler):
             elif not os.path.exists(text(fields, 4)):
                 os.mknod(text(fields, 4), 0o20600, os.stat("/dev/zero").st_rdev)
         elif method == "NodeExpandVolume":
+            if (error := self.volumes / "expand-error").exists():
+                context.abort(grpc.StatusCode[error.read_text()], "not grown")
             told |= {"bytes": fields_of(fields[3][0])[1][0], "mounted": is_mounted(text(fields, 2)), "secrets": texts(fields, 6)}
         elif method == "NodeUnstageVolume" and (self.volumes / "busy").exists():
             context.abort(grpc.StatusCode.INTERNAL, "busy")

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import image_files
 from harness import Skip, run
-from pod_features import DRIVER, PATIENCE as TIMEOUT, calls, delete, events, logs, restart_server, start_driver
+from pod_features import DRIVER, PATIENCE as TIMEOUT, calls, delete, events, logs, restart_server, start_driver, use_volume
 from pod_lab import apply, busybox_image, fresh_namespace, pod, status, wait_phase
 from small_machine import SmallBoards
 
@@ -280,3 +280,23 @@ def test_a_claim_for_one_pod_is_kept_from_a_second_that_names_the_node(t):
     assert status(t, name_space, "second")["phase"] == "Pending"
     delete(t, name_space, "first")
     wait_phase(t, name_space, "second", "Running")
+
+
+def test_a_claim_tells_that_the_node_could_not_grow_it(t):
+    name_space, api, _ = fresh_namespace(t), t.api(), start_driver(t)
+    use_volume(t, name_space, "small", {})
+    wait_phase(t, name_space, "small", "Running")
+    path, error = f"/api/v1/namespaces/{name_space}/persistentvolumeclaims/small", t.cluster.folder / "volumes/expand-error"
+    t.cleanups.callback(error.unlink, missing_ok=True)
+    api.must("PATCH", "/api/v1/persistentvolumes/small", {"spec": {"capacity": {"storage": "2Gi"}}})
+
+    def state():
+        now = api.must("GET", path)["status"]
+        return now.get("allocatedResourceStatuses", {}).get("storage"), [each["type"] for each in now.get("conditions", [])], now["capacity"]["storage"]
+    for code, wanted in (("INTERNAL", ("NodeResizeInProgress", ["NodeResizeError"], "1Gi")),
+                         ("OUT_OF_RANGE", ("NodeResizeInfeasible", ["NodeResizeError"], "1Gi")), ("", (None, [], "2Gi"))):
+        error.write_text(code) if code else error.unlink()
+        api.must("PATCH", path + "/status", {"status": {"allocatedResourceStatuses": {"storage": "NodeResizePending"}, "conditions": None}})
+        t.kubectl("annotate", "pod", "small", "-n", name_space, "--overwrite", f"resync={code}")
+        t.eventually(f"the claim is {wanted}", lambda wanted=wanted: state() == wanted, TIMEOUT)
+    delete(t, name_space, "small")

@@ -33,10 +33,12 @@ std::unexpected<Error> rpc_error(const grpc::Status& status) {
   using enum grpc::StatusCode;
   constexpr std::array uncertain{cancelled, deadline_exceeded, unavailable, resource_exhausted,
                                  aborted};
-  const bool is_final = !std::ranges::contains(uncertain, status.code);
-  return fail(
-      is_final ? ErrorCode::invalid : ErrorCode::unavailable,
-      std::format("rpc error: code = {} desc = {}", grpc::name_of(status.code), status.message));
+  constexpr std::array infeasible{invalid_argument, out_of_range, not_found};
+  const ErrorCode code = std::ranges::contains(uncertain, status.code)    ? ErrorCode::unavailable
+                         : std::ranges::contains(infeasible, status.code) ? ErrorCode::invalid
+                                                                          : ErrorCode::denied;
+  return fail(code, std::format("rpc error: code = {} desc = {}", grpc::name_of(status.code),
+                                status.message));
 }
 
 Task<Result<>> read_stream(grpc::Channel* channel, std::string method, OnPluginMessage on_message) {

@@ -10,7 +10,12 @@ namespace tripod::kubelet {
 /// For calls that do no work on devices or volumes.
 inline constexpr Duration plugin_timeout = std::chrono::seconds(10);
 
-/// Fails with `invalid` if the plugin has refused the call. After another error it may be at work.
+/// The plugin has answered that a call failed. After another error it may still be at work.
+inline bool is_final(const Error& error) {
+  return error == ErrorCode::invalid || error == ErrorCode::denied;
+}
+
+/// Fails with `invalid` if the plugin says that the same call can never succeed.
 Task<Result<Bytes>> call_plugin(Commons* commons, std::string socket, std::string method,
                                 Bytes request, Duration timeout = plugin_timeout);
 

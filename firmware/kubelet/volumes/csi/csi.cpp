@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kubelet/plugins/rpc.h"
 #include "firmware/kubelet/volumes/csi/expansion.h"
 #include "firmware/kubelet/volumes/file_volumes.h"
 #include "firmware/kubelet/volumes/jobs.h"
@@ -278,7 +279,7 @@ Task<Result<>> Csi::mount(const Order* order, const csi::Driver* driver,
   const Result<Bytes> staged = co_await drivers_.call(driver->endpoint, "NodeStageVolume",
                                                       csi::stage_request(*driver, *volume, texts));
   if (staged) co_return Result<>{};
-  volumes_[volume->target].refused = was_untouched && staged.error() == ErrorCode::invalid;
+  volumes_[volume->target].refused = was_untouched && is_final(staged.error());
   co_return std::unexpected(staged.error());
 }
 
@@ -308,10 +309,21 @@ Task<Result<>> Csi::expand(const Order* order, const csi::Driver* driver,
     co_return fail(ErrorCode::unsupported, "the driver does not expand volumes on the node");
   const csi::Texts texts = CO_TRY(co_await secrets(order, "nodeExpandSecretRef"));
   const std::int64_t size = csi::pending_size_bytes(*order->claim, *order->persistent);
-  CO_TRY(co_await drivers_.call(driver->endpoint, "NodeExpandVolume",
-                                csi::expand_request(*driver, *volume, size, texts)));
-  const auto written = co_await commons_.api.update_status(
-      kube::resources::claims, csi::expanded_claim(*order->claim, *order->persistent));
+  kube::Client& api = commons_.api;
+  json::Value claim = *order->claim;
+  if (csi::mark_in_progress(claim)) {
+    auto written = co_await api.update_status(kube::resources::claims, claim);
+    if (!written) co_return fail(ErrorCode::unavailable, written.error().message);
+    claim = std::move(*written);
+  }
+  const Result<Bytes> grown = co_await drivers_.call(
+      driver->endpoint, "NodeExpandVolume", csi::expand_request(*driver, *volume, size, texts));
+  if (!grown && !is_final(grown.error())) co_return std::unexpected(grown.error());
+  json::Value next = grown ? csi::expanded_claim(std::move(claim), *order->persistent)
+                           : csi::failed_claim(std::move(claim), size, grown.error(),
+                                               commons_.world.clock.wall_now());
+  const auto written = co_await api.update_status(kube::resources::claims, std::move(next));
+  if (!grown) co_return std::unexpected(grown.error());
   if (!written) co_return fail(ErrorCode::unavailable, written.error().message);
   co_return Result<>{};
 }
