@@ -296,6 +296,11 @@ Task<bool> PodWorker::prepare_sandbox(Steps* steps) {
   if (!volumes_ready_) {
     auto there = co_await make_folder();
     if (there) there = co_await volumes_.prepare(pod);
+    if (!there && volumes_.exceeds_attach_limit() && !view_.placed) {
+      view_.failed = {"VolumeAttachmentLimitExceeded",
+                      "Pod was rejected: " + there.error().message};
+      woken_.notify();
+    }
     if (!there) co_return failed("FailedMount", there.error());
     volumes_ready_ = true;
   }

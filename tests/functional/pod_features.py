@@ -250,11 +250,12 @@ def test_volumes_of_a_csi_driver(t):
     delete(t, name_space, "refuse")
 
 
-def use_volume(t, name_space, name, attributes):
-    """A pod with a claim of a driver that needs no attachments."""
+def use_volume(t, name_space, name, attributes, driver=None):
+    """A pod with a claim. `driver`: the spec of the CSIDriver, if it needs attachments."""
     size = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}
     t.kubectl("delete", "csidriver", DRIVER, "--ignore-not-found")
-    apply(t, name_space, {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": DRIVER}, "spec": {"attachRequired": False}},
+    apply(t, name_space, {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": DRIVER},
+                          "spec": driver or {"attachRequired": False}},
           {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
               **size, "capacity": {"storage": "1Gi"}, "csi": {"driver": DRIVER, "volumeHandle": name, "volumeAttributes": attributes}}},
           {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name},

@@ -300,3 +300,17 @@ def test_a_claim_tells_that_the_node_could_not_grow_it(t):
         t.kubectl("annotate", "pod", "small", "-n", name_space, "--overwrite", f"resync={code}")
         t.eventually(f"the claim is {wanted}", lambda wanted=wanted: state() == wanted, TIMEOUT)
     delete(t, name_space, "small")
+
+
+def test_a_pod_fails_if_its_driver_attaches_no_more_volumes(t):
+    name_space, api, _ = fresh_namespace(t), t.api(), start_driver(t)
+    use_volume(t, name_space, "too-many", {}, {"attachRequired": True, "nodeAllocatableUpdatePeriodSeconds": 3600})
+    attachments = "/apis/storage.k8s.io/v1/volumeattachments"
+    attachment, = t.eventually("it is to be attached", lambda: api.must("GET", attachments)["items"], TIMEOUT)
+    limit = t.cluster.folder / "volumes/limit"
+    limit.write_text("3")
+    t.cleanups.callback(limit.unlink)
+    api.must("PATCH", f"{attachments}/{attachment['metadata']['name']}/status", {"status": {"attachError": {"errorCode": 8}}})
+    assert wait_phase(t, name_space, "too-many", "Failed")["reason"] == "VolumeAttachmentLimitExceeded"
+    node = f"/apis/storage.k8s.io/v1/csinodes/{t.cluster.board(1).name}"
+    t.eventually("the limit is read again", lambda: api.must("GET", node)["spec"]["drivers"][0]["allocatable"]["count"] == 3, TIMEOUT)

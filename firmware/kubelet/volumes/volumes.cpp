@@ -368,7 +368,8 @@ Task<Result<>> PodVolumes::mount_csi(kube::ObjectPtr pod, std::string name,
                    .persistent = persistent,
                    .read_only = is_read_only(name),
                    .claim = claim,
-                   .resync = of_csi_.contains(name)};
+                   .resync = of_csi_.contains(name),
+                   .exceeds_limit = &exceeds_attach_limit_};
   std::string path = CO_TRY(co_await commons_.csi->publish(std::move(order)));
   of_csi_.insert(name);
   paths_[std::move(name)] = std::move(path);

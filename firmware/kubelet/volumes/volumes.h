@@ -22,6 +22,8 @@ class PodVolumes {
   bool is_read_only(std::string_view volume) const { return read_only_.contains(volume); }
   /// It has volumes whose objects may change.
   bool may_change() const { return !files_.empty() || !of_csi_.empty(); }
+  /// prepare() has failed because a driver attaches no more volumes to this node.
+  bool exceeds_attach_limit() const { return exceeds_attach_limit_; }
   /// Its path is a block device.
   bool is_block(std::string_view volume) const { return block_.contains(volume); }
   /// The names of their claims, by volume.
@@ -60,6 +62,7 @@ class PodVolumes {
   std::set<std::string, std::less<>> block_;
   std::set<std::string, std::less<>> of_csi_;
   std::map<std::string, std::string> claims_;
+  bool exceeds_attach_limit_ = false;
 };
 
 }  // namespace tripod::kubelet

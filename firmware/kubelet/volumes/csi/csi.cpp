@@ -197,6 +197,13 @@ Task<Result<csi::Volume>> Csi::describe(const Order* order, const csi::Driver* d
   const auto attachment = co_await commons_.api.get(
       attachments, {},
       "csi-" + to_hex(sha256(volume.handle + driver->name + commons_.options.node_name)));
+  if (attachment && json::find(*settings, "spec", "nodeAllocatableUpdatePeriodSeconds") &&
+      json::get_int(*attachment, "status", "attachError", "errorCode") ==
+          std::to_underlying(grpc::StatusCode::resource_exhausted)) {
+    drivers_.expire_limits();
+    *order->exceeds_limit = true;
+    co_return fail(ErrorCode::exhausted, "Node has reached its volume attachment limit");
+  }
   if (!attachment || !json::get_bool(*attachment, "status", "attached") ||
       kube::is_deleting(*attachment))
     co_return fail(ErrorCode::unavailable, "the volume is not attached to this node yet");

@@ -28,6 +28,7 @@ class Csi {
     bool read_only = false;
     const json::Value* claim = nullptr;  // of the PersistentVolume
     bool resync = false;                 // it is published; republish or expand it, if that is due
+    bool* exceeds_limit = nullptr;       // is set if the driver attaches no more to this node
   };
   /// Where the volume is.
   Task<Result<std::string>> publish(Order order);

@@ -19,6 +19,8 @@ class Drivers final : public PluginHandler {
   /// Asks for the volume limit again where nodeAllocatableUpdatePeriodSeconds of a CSIDriver has
   /// passed.
   Task<void> update_limits();
+  /// Makes that due now.
+  void expire_limits() { limit_due_at_.clear(); }
   /// Fails with a word while it is not registered.
   Result<Driver> find(std::string_view name) const;
   /// A method of its service Node.
