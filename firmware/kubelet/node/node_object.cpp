@@ -7,6 +7,7 @@
 #include "firmware/kube/object.h"
 #include "firmware/kube/values/quantity.h"
 #include "firmware/kubelet/making/resources.h"
+#include "platform/json/items.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -149,6 +150,13 @@ json::Value make_node(const Options& options, const NodeFacts& facts, const json
   for (const std::string& ip : options.node_ips)
     addresses.push_back(json::Object{{"type", "InternalIP"}, {"address", ip}});
   addresses.push_back(json::Object{{"type", "Hostname"}, {"address", options.node_name}});
+  // Somebody else may have added an ExternalIP.
+  if (before != nullptr) {
+    for (const json::Value& address : json::items_of(*before, "status", "addresses")) {
+      const std::string_view type = json::get_string(address, "type");
+      if (type != "InternalIP" && type != "Hostname") addresses.push_back(address);
+    }
+  }
   status["addresses"] = std::move(addresses);
   status["daemonEndpoints"] =
       json::Object{{"kubeletEndpoint", json::Object{{"Port", options.port}}}};

@@ -81,6 +81,8 @@ Task<void> NodeReporter::report_status() {
       json::Value merged = there != nullptr ? *there : json::Value(json::Object());
       json::merge_over(merged, status);
       if (due || there == nullptr || lasting(merged) != lasting(*there)) {
+        // Addresses are merged by their type, which those of the two families share.
+        json::ensure_array(status, {"addresses"}).push_back(json::Object{{"$patch", "replace"}});
         json::Object body;
         body["status"] = std::move(status);
         auto done = co_await api_.patch(resources::nodes, {}, name_, kube::PatchType::strategic,
