@@ -1,4 +1,4 @@
-"""What Kubernetes' conformance suite has come to ask of the API since 1.20 (SPECS.md), over plain HTTPS: all verbs of every kind,
+"""What Kubernetes' conformance suite has come to ask of the API since 1.20, over plain HTTPS: all verbs of every kind,
 discovery, pages, unknown fields, policies, and what each cluster has."""
 
 import base64

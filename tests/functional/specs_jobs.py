@@ -1,4 +1,4 @@
-"""Jobs and CronJobs to the letter of Kubernetes' newer conformance suites (SPECS.md). Their pods are on a node that nobody runs: the
+"""Jobs and CronJobs to the letter of Kubernetes' newer conformance suites. Their pods are on a node that nobody runs: the
 test is its kubelet, so that containers end when and how it says, and long ago, so that nobody waits before the next attempt."""
 
 import time

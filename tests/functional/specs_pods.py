@@ -1,4 +1,4 @@
-"""Conformance specs of Kubernetes 1.36 (SPECS.md) that need real containers and came after 1.20. The image has only busybox, so the test runs the
+"""Conformance specs of Kubernetes 1.36 that need real containers and came after 1.20. The image has only busybox, so the test runs the
 gRPC, TCP and UDP servers itself, in the network namespace of a pod."""
 
 import socket

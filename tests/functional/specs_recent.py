@@ -1,4 +1,4 @@
-"""Conformance specs of Kubernetes 1.36 (SPECS.md) that ask more of the API server and the controllers than specs_api.py shows."""
+"""Conformance specs of Kubernetes 1.36 that ask more of the API server and the controllers than specs_api.py shows."""
 
 from specs_api import DEPLOYMENT, TOLD, everything, root_of
 

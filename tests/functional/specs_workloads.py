@@ -1,4 +1,4 @@
-"""What Kubernetes' newer conformance suites (SPECS.md) ask of workloads and of the scheduler, on hollow nodes: scales, revisions, slices
+"""What Kubernetes' newer conformance suites ask of workloads and of the scheduler, on hollow nodes: scales, revisions, slices
 of endpoints, debuggers, and who gets a place when there are too few."""
 
 import json

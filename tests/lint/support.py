@@ -1,4 +1,4 @@
-"""The marks of firmware/kube/schema/support against the schema, and the tests that they and the list of conformance specs name."""
+"""The marks of firmware/kube/schema/support against the schema, and the tests that they name."""
 
 import functools
 import re
@@ -11,7 +11,6 @@ sys.path.append(str(ROOT / "tools/lib"))
 
 from api_support import FOLDER, GATES, HONOURED, Support  # noqa: E402
 
-CONFORMANCE = "tests/functional/conformance.tsv"
 TEST = re.compile(r"^TEST\w*\(\w+,\s+(?P<cpp>\w+)\).*?^}$|^def (?P<python>test_\w+).*?(?=^(?:def|class) |^\w+ = |\Z)", re.M | re.S)
 
 
@@ -68,15 +67,11 @@ def check(tree):
                 yield Finding(mark.path, mark.line, f"there is no test {mark.text}")
             elif mark.mark == HONOURED and owner != GATES and name != "*" and not mentions(tree, mark.text, name, owner in support.enums):
                 yield Finding(mark.path, mark.line, f"{mark.text} never sets {name}")
-    for number, line in enumerate(tree.get(CONFORMANCE, "").splitlines(), 1):
-        _, shown_by, *_ = line.split("\t") + [""]
-        if shown_by != "1.20" and not all(exists(tree, test) for test in shown_by.split(" ")):
-            yield Finding(CONFORMANCE, number, f"expected 1.20 or tests that exist: {shown_by}")
 
 
-def sample(marks, **more):
+def sample(marks):
     types = "enum Policy A B\ntype Pod\n  2 spec PodSpec\ntype PodSpec\n  1 policy Policy\n  2 os PodOS\ntype PodOS\n  1 name string\n"
-    return {f"{FOLDER}/types/core.v1.txt": types, f"{FOLDER}/support/pods.support": marks, "tests/a.py": TESTS, **more}
+    return {f"{FOLDER}/types/core.v1.txt": types, f"{FOLDER}/support/pods.support": marks, "tests/a.py": TESTS}
 
 
 TESTS = 'def test_a(t):\n    run(policy="B")  # not "A"\ndef test_other(t):\n    run("A")\n'
@@ -91,7 +86,5 @@ BAD = [
     (sample(MARKS.replace("test_a", "test_other")), "never sets policy"),
     (sample(MARKS.replace('unsupported "What."', "honoured tests/a.py:test_a")), "never sets A"),
     (sample(MARKS.replace("honoured", "untested")), "expected a name"),
-    (sample(MARKS, **{CONFORMANCE: "a spec\ttests/a.py:test_b\n"}), "expected 1.20 or tests"),
 ]
-GOOD = [sample(MARKS, **{CONFORMANCE: "a spec\ttests/a.py:test_a\nanother\t1.20\n"}),
-        sample(MARKS.replace('B no-effect "Why."', "B honoured tests/a.py:test_a"))]
+GOOD = [sample(MARKS), sample(MARKS.replace('B no-effect "Why."', "B honoured tests/a.py:test_a"))]

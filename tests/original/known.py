@@ -22,7 +22,7 @@ KNOWN = [
     (r' code "?500 ', "it fails with 500 where a client has made a mistake"),
     (r"cephFS|deprecatedTopology", "its names for fields change with the place"),
     # On purpose
-    (r"^Event .*message . Invalid value.*immutable", "a note may change, as the conformance suite of 1.20 wants"),
+    (r"^Event .*message . Invalid value.*immutable", "a note may change, because older clients change it"),
     (r"is invalid patch . Invalid value", "a patch that makes a value of the wrong type is refused by 400, as such a replacement is"),
     (r"^Lease .*cannot parse", "a time may do without its fractions"),
     (r"^Secret .*(warnings|secret contents redacted)", "nobody looks into certificates; why a text is no JSON, each parser says in its words"),
