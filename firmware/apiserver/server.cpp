@@ -202,6 +202,7 @@ class Server::Impl {
   Extension* extension_ = nullptr;
   WallTime started_at_ = world_.clock.wall_now();
   bool started_ = false;
+  mutable bool caches_were_ready_ = false;
   bool shutting_down_ = false;
 };
 
@@ -211,8 +212,10 @@ CacheRef Server::Impl::begin_cache(std::string_view plural, std::string_view gro
 }
 
 bool Server::Impl::caches_ready() const {
-  return sources_->ready() && access_->tokens().ready() &&
-         std::ranges::all_of(needed_, &Cache::ready) && definitions_->ready();
+  const bool is_ready = sources_->ready() && access_->tokens().ready() &&
+                        std::ranges::all_of(needed_, &Cache::ready) && definitions_->ready();
+  caches_were_ready_ |= is_ready;
+  return is_ready;
 }
 
 /// By which aggregated servers know it.
@@ -380,7 +383,7 @@ std::vector<HealthCheck> Server::Impl::health_checks() {
   const StartProgress progress{
       .started = [this] { return started_; },
       .definitions_loaded = [this] { return started_ && definitions_->ready(); },
-      .caches_filled = [this, was = false]() mutable { return was |= started_ && caches_ready(); },
+      .caches_filled = [this] { return caches_were_ready_ || (started_ && caches_ready()); },
       .bootstrapped = [this] { return bootstrap_ && bootstrap_->done(); }};
   std::ranges::move(post_start_checks(progress), std::back_inserter(checks));
   checks.push_back({"shutdown", false, [this] { return check_condition(!shutting_down_); }});

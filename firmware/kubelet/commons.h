@@ -47,7 +47,8 @@ struct Commons {
   ObjectReader objects{api};
   MemoryBudget memory_budget{};
   std::multimap<std::string, std::string> volume_users = {};  // pod uids by a local volume's path
-  std::map<std::string, std::string> exclusive_users = {};    // pod uids by ReadWriteOncePod volume
+  /// Pod uids by the name of a ReadWriteOncePod volume.
+  std::multimap<std::string, std::string> exclusive_users = {};
 
   /// Work with the ground, beside the loop.
   template <typename Work>

@@ -73,7 +73,7 @@ json::Value with_reported_resources(json::Value pod) {
   if (kube::condition_status(pod, resize_pending_condition) != "True") return pod;
   for (const auto& [list, statuses] : resizable_lists)
     copy_resources_by_name(json::find(pod, "spec", list), json::get_array(pod, "status", statuses));
-  if (json::find(pod, "status", "resources") != nullptr)
+  if (json::find(pod, "spec", "resources") && json::find(pod, "status", "resources"))
     copy_resources(*json::find(pod, "spec"), *json::find(pod, "status"));
   return pod;
 }

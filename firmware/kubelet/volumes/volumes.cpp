@@ -151,12 +151,24 @@ std::vector<const json::Value*> in_claim_order(const json::Array& volumes) {
 }
 
 /// False if only one pod may have it, and another does. The scheduler misses pods with a nodeName.
+/// A pod that has run with it keeps it: release 0.4.0 let such pods share it.
 bool take_volume(Commons& commons, const json::Value& pod, const json::Value& volume) {
-  if (!std::ranges::contains(json::items_of(volume, "spec", "accessModes"),
-                             json::Value("ReadWriteOncePod")))
+  if (!std::ranges::contains(json::items_of(volume, "spec", "accessModes"), "ReadWriteOncePod",
+                             json::as_string))
     return true;
-  const std::string_view uid = kube::uid_of(pod);
-  return commons.exclusive_users.emplace(kube::name_of(volume), uid).first->second == uid;
+  const auto has_run = [&](std::string_view list) {
+    return std::ranges::any_of(json::items_of(pod, "status", list), [](const json::Value& each) {
+      return !json::get_string(each, "containerID").empty();
+    });
+  };
+  const std::string name(kube::name_of(volume));
+  const auto [first, last] = commons.exclusive_users.equal_range(name);
+  if (std::any_of(first, last, [&](const auto& user) { return user.second == kube::uid_of(pod); }))
+    return true;
+  if (first != last && !has_run("containerStatuses") && !has_run("initContainerStatuses"))
+    return false;
+  commons.exclusive_users.emplace(name, kube::uid_of(pod));
+  return true;
 }
 
 }  // namespace

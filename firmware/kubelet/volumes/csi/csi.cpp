@@ -197,15 +197,17 @@ Task<Result<csi::Volume>> Csi::describe(const Order* order, const csi::Driver* d
   const auto attachment = co_await commons_.api.get(
       attachments, {},
       "csi-" + to_hex(sha256(volume.handle + driver->name + commons_.options.node_name)));
-  if (attachment && json::find(*settings, "spec", "nodeAllocatableUpdatePeriodSeconds") &&
+  const bool is_current = attachment && !kube::is_deleting(*attachment);
+  const bool is_attached = is_current && json::get_bool(*attachment, "status", "attached");
+  if (is_current && !is_attached &&
+      json::find(*settings, "spec", "nodeAllocatableUpdatePeriodSeconds") &&
       json::get_int(*attachment, "status", "attachError", "errorCode") ==
           std::to_underlying(grpc::StatusCode::resource_exhausted)) {
     drivers_.expire_limits();
     *order->exceeds_limit = true;
     co_return fail(ErrorCode::exhausted, "Node has reached its volume attachment limit");
   }
-  if (!attachment || !json::get_bool(*attachment, "status", "attached") ||
-      kube::is_deleting(*attachment))
+  if (!is_attached)
     co_return fail(ErrorCode::unavailable, "the volume is not attached to this node yet");
   volume.publish_context = texts_of(json::get_object(*attachment, "status", "attachmentMetadata"));
   co_return volume;
@@ -272,9 +274,9 @@ Task<Result<>> Csi::mount(const Order* order, const csi::Driver* driver,
     TRY(ground.make_folder(folder, 0750, {}));
     TRY(ground.write_file(folder + "/vol_data.json", record_of(*volume), 0600, {}));
     // The folder above is asked: the volume may be mounted there already.
-    if (volume->staging.empty() ||
-        !TRY(os::empty_if_missing(ground.names_in(folder_above(volume->staging)))).empty())
-      return {};
+    if (volume->staging.empty()) return {};
+    const auto names = TRY(os::empty_if_missing(ground.names_in(folder_above(volume->staging))));
+    if (std::ranges::contains(names, "globalmount")) return {};
     return ground.make_folder(volume->staging, 0750, {});
   }));
   const auto known = volumes_.find(volume->target);
