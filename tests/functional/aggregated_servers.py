@@ -170,6 +170,15 @@ def test_top_shows_what_the_other_server_measured(t):
     assert t.api().get(index)[1]["info"]["title"] == "of the other server"
 
 
+def test_requests_go_on_while_the_registration_changes(t):
+    _, server = metrics(t)
+    api, path = t.api(board=1), f"/apis/apiregistration.k8s.io/v1/apiservices/{SERVICE}"
+    for number in range(2, 12):
+        for change in ({"versionPriority": number}, {"caBundle": base64.b64encode(server.certificate.read_bytes() * number).decode()}):
+            api.must("PATCH", path, {"spec": change})
+            assert api.get(ROOT)[0] == 200, list(change)
+
+
 def test_the_other_server_hears_who_asks(t):
     _, server = metrics(t)
     team = f"devs-{t.kubectl_name}"

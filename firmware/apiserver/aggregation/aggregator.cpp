@@ -90,11 +90,13 @@ void Aggregator::read(const StoredObject& object) {
   CHECK(document.has_value());
   KnownRef& known = known_[object.name];
   std::optional<Claim> claim = read_claim(*document);
+  if (known && known->claim && claim) known->claim->priority = claim->priority;  // same server
   if (!known || known->claim != claim) {
     known = std::make_shared<Known>();
     known->claim = std::move(claim);
   }
   const json::Value* condition = kube::condition(*document, "Available");
+  known->said_available = kube::condition_status(*document, "Available") == "True";
   known->settled = condition && json::get_string(*condition, "reason") == "Local";
   // Of custom kinds there are any number, and they are always available.
   const bool built_in = object.labels.get(managed_label) == "onstart";
@@ -248,15 +250,20 @@ Task<Result<>> Aggregator::read_offers(http::Transport* server, Known* known, st
   co_return Result<>();
 }
 
+Result<> Aggregator::open_sessions(Known& known) const {
+  known.secure =
+      TRY(sessions(backend_.world, *known.claim, options_.papers ? options_.papers() : Papers(),
+                   options_.cluster_ca_pem));
+  return {};
+}
+
 Task<Result<>> Aggregator::ask(Known* known, os::Address place) {
   const os::World& world = backend_.world;
   http::NetworkOptions options;
   options.host = place.ip;
   options.port = place.port;
-  options.tls =
-      CO_TRY(sessions(world, *known->claim, options_.papers ? options_.papers() : Papers(),
-                      options_.cluster_ca_pem));
-  known->secure = options.tls;
+  CO_TRY(open_sessions(*known));
+  options.tls = known->secure;
   http::NetworkTransport server(world.executor, world.clock, world.network, std::move(options));
   auto asked = co_await read_offers(
       &server, known, std::format("https://{}{}", place.to_string(), known->claim->path()));
@@ -288,6 +295,7 @@ Task<void> Aggregator::check(std::string name, KnownRef known) {
   known->neighbour.fresh = answers;
   known->due = clock.now() + (answers ? interval : retry_interval);
   known->checking = false;
+  known->checked = true;
   publish();
   changed_.notify();
   const auto now = known_.find(name);
@@ -359,8 +367,11 @@ Task<void> Aggregator::keep_own() {
 Task<std::optional<Reply>> Aggregator::pass(http::Exchange* exchange, std::string path,
                                             const Caller* caller) {
   const KnownRef known = find(path);
+  // Until this server has asked, as after a change of the caBundle, the condition decides.
+  bool answers = known && (known->checked ? known->neighbour.fresh : known->said_available);
+  if (answers && !known->secure) answers = open_sessions(*known).has_value();
   const std::vector<os::Address> places =
-      known && known->neighbour.fresh ? places_of(*known->claim).found : std::vector<os::Address>();
+      answers ? places_of(*known->claim).found : std::vector<os::Address>();
   if (places.empty()) co_return text_reply("service unavailable\n", 503);
   auto headers = headers_of(*caller);
   if (!headers) co_return error_reply(headers.error());

@@ -47,7 +47,9 @@ class Aggregator final : private CacheObserver {
   /// An APIService, and of one with a service what was found there.
   struct Known {
     std::optional<Claim> claim;
-    bool settled = false;  // of one without: its condition says so
+    bool settled = false;         // of one without: its condition says so
+    bool said_available = false;  // by its condition
+    bool checked = false;
     bool checking = false;
     MonotonicTime due = {};    // when to ask again
     http::TlsConnect secure;   // to a server that answered
@@ -68,6 +70,7 @@ class Aggregator final : private CacheObserver {
   void show(const std::string& name, bool available, std::string_view reason = {});
 
   bool serves(const Claim& claim) const;
+  Result<> open_sessions(Known& known) const;
   KnownRef find(std::string_view path) const;
   std::optional<json::Value> cached(std::string_view plural, const std::string& name_space,
                                     const std::string& name) const;
