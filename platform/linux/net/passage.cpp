@@ -51,7 +51,7 @@ void Passage::reach(const os::Address& backend, os::TrafficCounters counters,
 
 Result<> Passage::begin_to_connect(const os::Address& backend) {
   const sockaddr_storage target = TRY(to_sockaddr(backend));
-  means_.sockets.forget(backend_);  // of the attempt before
+  means_.sockets.remove(backend_.socket.get(), backend_);  // of the attempt before
   backend_.socket =
       Descriptor(::socket(target.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   const int socket = backend_.socket.get();
@@ -69,7 +69,7 @@ Result<> Passage::begin_to_connect(const os::Address& backend) {
 
 /// May destroy this.
 void Passage::miss(Error why) {
-  means_.sockets.forget(backend_);
+  means_.sockets.remove(backend_.socket.get(), backend_);
   backend_.socket.reset();
   observer_->on_missed(std::move(why));
 }

@@ -30,7 +30,7 @@ class Passage final : public os::Passage {
   /// One of the two connections, and what came from it and was not passed on yet.
   struct Side final : PollSet::Member {
     explicit Side(Passage& owner) : passage(owner) {}
-    ~Side() override { passage.means_.sockets.forget(*this); }
+    ~Side() override { passage.means_.sockets.remove(socket.get(), *this); }
     void on_events(std::uint32_t events) override { passage.take_events(*this, events); }
     std::size_t held() const { return copied.size() + piped; }
 

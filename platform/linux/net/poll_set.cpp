@@ -21,7 +21,8 @@ void PollSet::change(int socket, std::uint32_t events, Member& member) {
   CHECK(::epoll_ctl(descriptor_.get(), EPOLL_CTL_MOD, socket, &event) == 0);
 }
 
-void PollSet::forget(const Member& member) {
+void PollSet::remove(int socket, const Member& member) {
+  if (socket >= 0) ::epoll_ctl(descriptor_.get(), EPOLL_CTL_DEL, socket, nullptr);
   for (std::size_t i = next_; i < count_; ++i) {
     if (events_[i].data.ptr == &member) events_[i].data.ptr = nullptr;
   }

@@ -1,6 +1,6 @@
 #pragma once
-// Sockets that the kernel watches together and libuv as one. A socket costs one system call here,
-// where libuv has several for each connection. Loop thread only.
+// Sockets that the kernel watches together and libuv as one. A socket costs two system calls here,
+// where libuv has more for each connection. Loop thread only.
 
 #include <sys/epoll.h>
 
@@ -25,12 +25,12 @@ class PollSet {
   explicit PollSet(Loop& loop);
 
   /// `events`: EPOLLIN, ... With EPOLLET they are told once, when they come. False when the kernel
-  /// has no memory for it. Closing the socket takes it out.
+  /// has no memory for it.
   [[nodiscard]] bool add(int socket, std::uint32_t events, Member& member);
   /// Tells again what is true by now.
   void change(int socket, std::uint32_t events, Member& member);
-  /// Nothing more is told to it.
-  void forget(const Member& member);
+  /// Before the socket is closed. Closing does not take it out while a child process has a copy.
+  void remove(int socket, const Member& member);
 
  private:
   static constexpr std::size_t events_per_turn_max = 64;

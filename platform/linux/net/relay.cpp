@@ -23,7 +23,7 @@ class Listener final : public os::Listener, PollSet::Member {
  public:
   Listener(PassageMeans means, Descriptor socket, Relay::Accept accept)
       : means_(means), socket_(std::move(socket)), accept_(std::move(accept)) {}
-  ~Listener() override { means_.sockets.forget(*this); }
+  ~Listener() override { means_.sockets.remove(socket_.get(), *this); }
 
   Result<> listen(const sockaddr_storage& address) {
     const int socket = socket_.get();

@@ -5,6 +5,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <filesystem>
+#include <fstream>
+
 #include "platform/linux/machine.h"
 #include "platform/linux/net/tcp_stream.h"
 #include "tests/unit/platform/support/relay_stories.h"
@@ -62,7 +65,37 @@ Task<void> without_descriptors(test::RelayPlaces places) {
   close(late);
 }
 
+/// Of all epoll instances of this process.
+std::size_t watched_descriptors() {
+  std::size_t count = 0;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fdinfo")) {
+    std::ifstream file(entry.path());
+    for (std::string line; std::getline(file, line);) count += line.starts_with("tfd:") ? 1 : 0;
+  }
+  return count;
+}
+
+/// A child process has copies of all descriptors until it has started its program.
+Task<void> with_copied_sockets(test::RelayPlaces places) {
+  test::RelayScene scene(std::move(places));
+  co_await scene.begin();
+  co_await scene.reach();
+  co_await async::sleep_for(scene.places.client.clock, Milliseconds(1));
+  std::vector<Descriptor> copies;
+  for (int original = 0; original < 256; ++original)
+    copies.emplace_back(fcntl(original, F_DUPFD_CLOEXEC, 256));
+  // The copies of the epoll instances list each socket a second time.
+  const std::size_t before = watched_descriptors();
+  scene.passage.reset();
+  scene.door.reset();
+  EXPECT_EQ(before - watched_descriptors(), 2 * 3U) << "events would reach freed memory";
+}
+
 class LinuxRelayAlone : public LinuxRelay {};
+
+TEST_F(LinuxRelayAlone, watches_no_closed_socket_that_a_child_process_still_has) {
+  run(with_copied_sockets(places()));
+}
 
 TEST_F(LinuxRelayAlone, lets_who_has_ended_hear_the_other_out) {
   run(test::who_has_ended_hears_the_other_out(places()));
