@@ -264,6 +264,17 @@ def test_a_pod_with_an_ephemeral_claim_can_be_deleted_in_the_foreground(t):
     t.eventually("both are gone", lambda: not t.kubectl("get", "pods,pvc", "-n", name_space, "-o", "name").out, TIMEOUT)
 
 
+def test_an_ephemeral_claim_is_made_when_a_claim_of_its_name_is_gone(t):
+    name_space = fresh_namespace(t)
+    template = {"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}}
+    apply(t, name_space, {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "p-v"}, **template},
+          pod("p", "true", restartPolicy="Never", container={"volumeMounts": [{"name": "v", "mountPath": "/v"}]},
+              volumes=[{"name": "v", "ephemeral": {"volumeClaimTemplate": template}}]))
+    t.eventually("the pod waits", lambda: "not created for pod" in events(t, name_space, "p"), TIMEOUT)
+    t.kubectl("delete", "pvc", "p-v", "-n", name_space)
+    wait_phase(t, name_space, "p", "Succeeded")
+
+
 def test_a_claim_for_one_pod_is_kept_from_a_second_that_names_the_node(t):
     name_space = fresh_namespace(t)
     spec = {"container": {"volumeMounts": [{"name": "v", "mountPath": "/v"}]}, "volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]}

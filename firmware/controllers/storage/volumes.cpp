@@ -50,6 +50,10 @@ VolumeController::VolumeController(Hub& hub, bool has_local_provisioner)
     queue().add(with(claim_prefix, kube::key_of(change.latest())));
     const auto volume = json::get_string(change.latest(), "spec", "volumeName");
     if (!volume.empty()) queue().add(with(volume_prefix, volume));
+    if (change.now) return;
+    // It may have had the name of a pod's ephemeral claim.
+    for (const kube::ObjectPtr& pod : pods_.by_index("claim", kube::key_of(*change.before)))
+      queue().add(with(pod_prefix, kube::key_of(*pod)));
   });
   volumes_.add_handler([this](const kube::Change& change) {
     queue().add(with(volume_prefix, kube::key_of(change.latest())));
