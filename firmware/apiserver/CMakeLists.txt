@@ -38,7 +38,7 @@ tripod_library(apiserver
     auth/tokens/legacy auth/tokens/requests auth/tokens/static auth/tokens/tokens
     bootstrap cluster_documents custom/ default_roles discovery/ doors/ fairness/defaults health identity_lease
     kinds/api_service kinds/autoscaler kinds/certificate kinds/definition kinds/namespace kinds/reviews kinds/secret
-    kinds/config_map
+    kinds/common kinds/config_map
     kinds/service kinds/storage kinds/workloads printers/ resources/components resources/encryption resources/eviction
     resources/messages
     resources/rewrite resources/subresources usage/ version watch_cache/direct_watch
@@ -63,7 +63,7 @@ tripod_library(apiserver
     fairness/defaults.cpp fairness/fairness.cpp fairness/levels.cpp fairness/schemas.cpp
     answer/encoding.cpp health.cpp heavy_writes.cpp cluster_documents.cpp
     kinds/api_service.cpp kinds/autoscaler.cpp kinds/certificate.cpp kinds/definition.cpp kinds/event.cpp
-    kinds/config_map.cpp kinds/namespace.cpp kinds/pod.cpp kinds/reviews.cpp
+    kinds/common.cpp kinds/config_map.cpp kinds/namespace.cpp kinds/pod.cpp kinds/reviews.cpp
     kinds/rows.cpp kinds/secret.cpp kinds/service.cpp kinds/storage.cpp kinds/workloads.cpp
     answer/negotiate.cpp
     printers/cells.cpp printers/cluster.cpp printers/format.cpp printers/jobs.cpp
@@ -79,7 +79,7 @@ tripod_library(apiserver
     resources/eviction.cpp resources/lists.cpp resources/messages.cpp resources/ownership.cpp resources/rewrite.cpp
     resources/leases/renewal.cpp resources/leases/renewal_policy.cpp resources/router.cpp
     resources/storage_budget.cpp resources/subresources.cpp resources/watches.cpp resources/writes.cpp
-    usage/meter.cpp usage/reading.cpp usage/usage.cpp
+    resources/version_skew.cpp usage/meter.cpp usage/reading.cpp usage/usage.cpp
     server.cpp version.cpp ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp
     watch_cache/cache.cpp watch_cache/caches.cpp watch_cache/direct_watch.cpp watch_cache/documents.cpp
     watch_cache/event.cpp watch_cache/feed.cpp

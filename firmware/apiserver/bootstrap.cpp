@@ -5,18 +5,19 @@
 
 #include "firmware/apiserver/catalog/etcd_errors.h"
 #include "firmware/apiserver/identity_lease.h"
+#include "firmware/apiserver/resources/version_skew.h"
 #include "firmware/apiserver/resources/writes.h"
 #include "firmware/etcd/api/operations.h"
 #include "firmware/etcd/api/restore_bump.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/pods/finished_pods.h"
+#include "firmware/kube/version.h"
 #include "platform/async/child_scope.h"
 
 namespace tripod::apiserver {
 
 namespace {
 
-constexpr std::string_view lease_prefix = "/registry/masterleases/";
 constexpr std::string_view compact_key = "compact_rev_key";
 constexpr std::chrono::seconds lease_ttl{45};
 constexpr Duration announce_interval = std::chrono::seconds(20);
@@ -169,12 +170,14 @@ Task<void> Bootstrap::announce() {
   auto granted = co_await backend_.etcd.lease_grant(grant);
   if (!granted) co_return;
   json::Value record = named("v1", "Endpoints", {}, options_.advertise_address);
+  kube::set_annotation(record, server_version_annotation, kube::git_version);
   json::set(record, {"subsets"},
             json::Array{json::Object{
                 {"addresses", json::Array{json::Object{{"ip", options_.advertise_address}}}}}});
   etcd::TxnRequest txn{.exemption = etcd::AlarmExemption::no_space};
-  txn.success.push_back(etcd::put_op(std::format("{}{}", lease_prefix, options_.advertise_address),
-                                     json::serialize(record), granted->id));
+  txn.success.push_back(
+      etcd::put_op(std::format("{}{}", server_records_prefix, options_.advertise_address),
+                   json::serialize(record), granted->id));
   if (!co_await backend_.etcd.txn(std::move(txn))) co_return;
   lease_ = granted->id;
   announced_ = now;
@@ -223,8 +226,8 @@ Task<void> Bootstrap::settle(const char* group, const char* plural, json::Value 
 
 Task<grpc::Reply<etcd::RangeResponse>> Bootstrap::read_servers() {
   etcd::RangeRequest request;
-  request.key = Bytes(lease_prefix);
-  request.range_end = prefix_end(lease_prefix);
+  request.key = Bytes(server_records_prefix);
+  request.range_end = prefix_end(server_records_prefix);
   request.keys_only = true;
   request.serializable = true;
   return backend_.etcd.range(std::move(request));
@@ -249,7 +252,7 @@ Task<void> Bootstrap::publish() {
   std::set<std::string> alive;
   for (const etcd::KeyValue& kv : leases->kvs) {
     if (!is_from_before_restore(kv, leases->header.revision))
-      alive.insert(kv.key.substr(lease_prefix.size()));
+      alive.insert(kv.key.substr(server_records_prefix.size()));
   }
   // Somebody deleted the key; a read that is a little old does not count.
   const bool missing = lease_ != 0 && !alive.contains(options_.advertise_address) &&

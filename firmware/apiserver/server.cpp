@@ -275,7 +275,7 @@ void Server::Impl::open_bootstrap(const AddressRange& range) {
       .advertise_address = options_.is_published ? options_.advertise_address : "",
       .port = options_.secure_port,
       .service_address = addresses_->first_address(),
-      .cluster = {.version = std::string(git_version.substr(0, git_version.find('+'))),
+      .cluster = {.version = std::string(kube::git_version.substr(0, kube::git_version.find('+'))),
                   .service_subnet = range.text,
                   .dns_address = ipv4_text(range.base + 10),
                   .client_ca_pem = options_.root_ca_pem,
@@ -438,7 +438,7 @@ Task<kube::Outcome<Reply>> Server::Impl::answer_path(http::Exchange* exchange,
     co_return text_reply(metrics_.expose(), 200, "text/plain; version=0.0.4; charset=utf-8");
   if (auto page = kube::answer_zpage(
           info->path, headers.get("accept"),
-          {"kube-apiserver", git_version, started_at_, options_.flags, kube::apiserver_paths},
+          {"kube-apiserver", kube::git_version, started_at_, options_.flags, kube::apiserver_paths},
           world_.clock.wall_now()))
     co_return text_reply(std::move(page->body), page->status, std::move(page->content_type));
   auto found = co_await discovery_.serve(catalog_, info, &headers);

@@ -17,12 +17,12 @@ constexpr std::string_view platform = "linux/amd64";
 json::Value version_info() {
   json::Object info;
   info["major"] = "1";
-  info["minor"] = "36";
+  info["minor"] = std::to_string(kube::minor_version);
   info["emulationMajor"] = "1";
-  info["emulationMinor"] = "36";
+  info["emulationMinor"] = std::to_string(kube::minor_version);
   info["minCompatibilityMajor"] = "1";
-  info["minCompatibilityMinor"] = "35";
-  info["gitVersion"] = git_version;
+  info["minCompatibilityMinor"] = std::to_string(kube::minor_version - 1);
+  info["gitVersion"] = kube::git_version;
   info["gitCommit"] = git_commit;
   info["gitTreeState"] = "";
   info["buildDate"] = "1970-01-01T00:00:00Z";

@@ -6,7 +6,8 @@ tripod_library(controllers COLD
     admission/policy_types.cpp
     autoscaling/autoscaler.cpp autoscaling/behavior.cpp autoscaling/metrics.cpp autoscaling/replicas.cpp
     credentials/bootstrap_tokens.cpp credentials/certificates.cpp credentials/legacy_tokens.cpp
-    credentials/service_account.cpp devices/device_taints.cpp devices/resource_claims.cpp
+    credentials/pod_certificate_cleaner.cpp credentials/service_account.cpp credentials/trust_bundle_publisher.cpp
+    devices/device_taints.cpp devices/resource_claims.cpp devices/taint_rules.cpp
     endpoints/endpoints.cpp endpoints/mirroring.cpp endpoints/ports.cpp endpoints/zone_hints.cpp
     garbage/garbage_collector.cpp garbage/namespace.cpp garbage/pod_gc.cpp
     limits/disruption_budget.cpp limits/resource_quota.cpp manager.cpp migration/decisions.cpp migration/migrator.cpp

@@ -50,7 +50,6 @@ struct Config {
   IngressConfig ingress;
   /// Where nodes keep the volumes of the StorageClass local-path; empty: there is no such class.
   std::string local_volume_dir = "/var/lib/tripod/volumes";
-  bool migrates_storage = false;             // the API server serves StorageVersionMigrations
   const kube::SharedTexts* texts = nullptr;  // of an API server in this process; outlives its user
   /// For the cached pods of one owner, and for all large pods together (shell/pod_memory.h).
   std::uint64_t pod_memory_bytes_max = UINT64_MAX;

@@ -8,7 +8,9 @@
 #include "firmware/controllers/credentials/bootstrap_tokens.h"
 #include "firmware/controllers/credentials/certificates.h"
 #include "firmware/controllers/credentials/legacy_tokens.h"
+#include "firmware/controllers/credentials/pod_certificate_cleaner.h"
 #include "firmware/controllers/credentials/service_account.h"
+#include "firmware/controllers/credentials/trust_bundle_publisher.h"
 #include "firmware/controllers/devices/device_taints.h"
 #include "firmware/controllers/devices/resource_claims.h"
 #include "firmware/controllers/endpoints/endpoints.h"
@@ -104,10 +106,9 @@ class ControllerManager::Session {
     if (!config.local_volume_dir.empty()) add<LocalVolumeController>(config.local_volume_dir);
     add<ReplicatedClassController>();
     add<SharedClaimController>();
-    if (config.migrates_storage) add<StorageVersionMigrator>();
+    add<StorageVersionMigrator>();
     add<PolicyTypeController>();
-    add<CertificateController>(config.signer, world.crypto_lane);
-    add_local_certificates(config, world);
+    add_certificate_controllers(config, world);
     add<NamespaceController>();
     add<ServiceAccountController>(config.root_ca_pem);
     add<BootstrapTokenController>();
@@ -167,7 +168,10 @@ class ControllerManager::Session {
     if (config.load_balancer_pool.empty()) add<MissingPoolController>();
   }
 
-  void add_local_certificates(const Config& config, os::World world) {
+  void add_certificate_controllers(const Config& config, os::World world) {
+    add<CertificateController>(config.signer, world.crypto_lane);
+    add<PodCertificateRequestCleaner>();
+    if (!config.root_ca_pem.empty()) add<TrustBundlePublisher>(config.root_ca_pem);
     if (!config.ingress.has_local_names) return;
     add<LocalCertificateController>(
         world, LocalCertificateController::reader_of(world.storage, config.local_ca_folders));

@@ -3,7 +3,9 @@
 #include <array>
 
 #include "firmware/controllers/addresses/service_ranges.h"
+#include "firmware/controllers/credentials/pod_certificate_cleaner.h"
 #include "firmware/controllers/devices/resource_claims.h"
+#include "firmware/controllers/devices/taint_rules.h"
 #include "firmware/controllers/storage/protection.h"
 #include "firmware/kube/client/quarantine.h"
 
@@ -45,6 +47,8 @@ constexpr auto key_formats = std::to_array<KeyFormat>({
     {"resource_claim", "pod/", resources::pods},
     {"resource_claim", "claim/", resource_claims},
     {"device_taint_eviction", "", resource_claims},
+    {"device_taint_eviction", "", device_taint_rules},
+    {"podcertificaterequestcleaner", "", pod_certificate_requests},
     {"disruption", "", resources::disruption_budgets},
     {"resource_quota", "", resources::resource_quotas},
     {"horizontalpodautoscaler", "", resources::autoscalers},

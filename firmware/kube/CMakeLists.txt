@@ -4,38 +4,32 @@ set(tables)
 foreach(table
     meta.v1 core.v1 admission.v1 admissionregistration.v1 apiextensions.v1 apiregistration.v1 apps.v1 authentication.v1
     authorization.v1 autoscaling.v1 autoscaling.v2 batch.v1 certificates.v1 coordination.v1 discovery.v1 events.v1
-    flowcontrol.v1 kubescheduler.v1 metrics.v1beta1 networking.v1 node.v1 policy.v1 rbac.v1 resource.v1 scheduling.v1
-    storage.v1 storagemigration.v1beta1)
+    flowcontrol.v1 kubescheduler.v1 metrics.v1 metrics.v1beta1 networking.v1 node.v1 policy.v1 rbac.v1 resource.v1
+    scheduling.v1 storage.v1 storagemigration.v1 storagemigration.v1beta1)
   list(APPEND tables ${CMAKE_CURRENT_SOURCE_DIR}/schema/types/${table}.txt)
 endforeach()
 foreach(table
     admissionregistration.v1 apiextensions.v1 apiregistration.v1 autoscaling.v1 autoscaling.v2 batch.v1 certificates.v1
     core.v1 flowcontrol.v1 kubescheduler.v1 networking.v1 node.v1 policy.v1 rbac.v1 resource.v1 scheduling.v1
-    storage.v1 storagemigration.v1beta1)
+    storage.v1 storagemigration.v1 storagemigration.v1beta1)
   list(APPEND tables ${CMAKE_CURRENT_SOURCE_DIR}/schema/rules/${table}.rules)
 endforeach()
 foreach(table
     common admissionregistration.v1 apiextensions.v1 apiregistration.v1 apps.v1 authentication.v1 authorization.v1
     autoscaling.v1 autoscaling.v2 batch.v1 certificates.v1 coordination.v1 core.v1 discovery.v1 events.v1
-    flowcontrol.v1 meta.v1 metrics.v1beta1 networking.v1 node.v1 policy.v1 rbac.v1 resource.v1 scheduling.v1 storage.v1
-    storagemigration.v1beta1)
+    flowcontrol.v1 meta.v1 metrics.v1 metrics.v1beta1 networking.v1 node.v1 policy.v1 rbac.v1 resource.v1
+    scheduling.v1 storage.v1 storagemigration.v1 storagemigration.v1beta1)
   list(APPEND tables ${CMAKE_CURRENT_SOURCE_DIR}/schema/descriptions/${table}.text)
 endforeach()
-set_property(GLOBAL PROPERTY tripod_schema_tables ${tables})
-
-# tripod_schema(OUT.cpp TABLE.txt...): text tables as C++ constants.
-function(tripod_schema out)
-  set(compiler ${CMAKE_SOURCE_DIR}/tools/schema/compile.py)
-  add_custom_command(
-    OUTPUT ${out}
-    COMMAND ${Python3_EXECUTABLE} ${compiler} ${out} ${ARGN}
-    DEPENDS ${compiler} ${ARGN}
-    COMMENT "Compiling the schema tables")
-endfunction()
-tripod_schema(${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp ${tables})
+set(tables_compiler ${CMAKE_SOURCE_DIR}/tools/schema/compile.py)
+add_custom_command(
+  OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp
+  COMMAND ${Python3_EXECUTABLE} ${tables_compiler} ${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp ${tables}
+  DEPENDS ${tables_compiler} ${tables}
+  COMMENT "Compiling the schema tables")
 
 set(marks)
-foreach(name definitions pods scheduling services volumes workloads)
+foreach(name certificates cluster definitions pods scheduling services volumes workloads)
   list(APPEND marks ${CMAKE_CURRENT_SOURCE_DIR}/schema/support/${name}.support)
 endforeach()
 set(marks_compiler ${CMAKE_SOURCE_DIR}/tools/lib/api_support.py)
@@ -79,7 +73,8 @@ tripod_library(kube
   SELDOM
     bootstrap/ defaults/groups ingress/
     openapi/ patch/json_patch schema/descriptions structural/definition structural/formats
-    validation/core validation/groups/ validation/network validation/pods/annotations validation/pods/subresources
+    validation/core validation/groups/ validation/network validation/pods/annotations validation/pods/projections
+    validation/pods/subresources
     validation/workloads values/cron values/json_path values/time_zone
   SOURCES
     ${CMAKE_CURRENT_BINARY_DIR}/schema_tables.cpp ${CMAKE_CURRENT_BINARY_DIR}/support_rows.cpp
@@ -105,9 +100,10 @@ tripod_library(kube
     structural/api_approval.cpp diagnostics/zpages.cpp object.cpp schema/descriptions.cpp schema/schema.cpp
     volumes/shared_claims.cpp status.cpp
     ingress/local_hosts.cpp pods/pod_references.cpp validation/groups/device_status.cpp
+    validation/groups/certificates.cpp validation/groups/pod_certificates.cpp validation/pods/projections.cpp
     match/field_selector.cpp match/labels.cpp match/node_fit.cpp match/selector.cpp match/selector_parser.cpp
     values/cron.cpp values/json_path.cpp
     validation/pods/tolerated.cpp
-  DEPS tripod_cel tripod_kube_values tripod_json tripod_regex tripod_snappy tripod_os tripod_base)
+  DEPS tripod_cel tripod_kube_values tripod_json tripod_pki tripod_regex tripod_snappy tripod_os tripod_base)
 # Parameters in its neighbours would shadow its constants.
 set_source_files_properties(pods/pod_references.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -27,10 +27,10 @@ tripod_library(kubelet COLD
     devices/dra_health.cpp devices/device_status.cpp devices/pod_resources.cpp
     node/configuration.cpp resize/allocation.cpp resize/worker_resize.cpp
     probing/backup_pause.cpp usage/pod_files.cpp volumes/node_disks.cpp volumes/replaced_data.cpp
-    volumes/mount_monitor.cpp
+    volumes/mount_monitor.cpp volumes/pod_certificates.cpp volumes/trust_bundles.cpp
     probing/http_get.cpp probing/worker_probes.cpp sandbox/worker_sandbox.cpp usage/operations.cpp
   DEPS tripod_kubelet_images tripod_kubelet_node tripod_kubelet_streams tripod_kube_client tripod_kube tripod_async
        tripod_kubelet_thresholds tripod_dns tripod_grpc tripod_http tripod_https tripod_json tripod_sensors tripod_yaml
-       tripod_base)
+       tripod_pki tripod_base)
 # Apart from its callers: tests/functional/faulty_board has the linker wrap a function of it.
 set_source_files_properties(pods/steps.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -26,6 +26,7 @@ constexpr Dependency dependency_table[] = {
                 "ConfigMap/*/kube-root-ca.crt ConfigMap/kube-public/cluster-info "
                 "ConfigMap/kube-system/kube-apiserver-legacy-service-account-token-tracking "
                 "Secret/kube-system/bootstrap-token-* PriorityClass//system-* "
+                "ClusterTrustBundle//kubernetes.io:kube-apiserver-serving:* "
                 "APIService/*@kube-aggregator.kubernetes.io/automanaged=* "
                 "*@apf.kubernetes.io/autoupdate-spec=true Pod/kube-system/*@tier=control-plane",
      .remedy = "The new cluster makes its own."},

@@ -2,7 +2,7 @@
 
 #include <format>
 
-#include "firmware/apiserver/version.h"
+#include "firmware/kube/version.h"
 #include "firmware/kubelet/doors/image_sharing.h"
 #include "firmware/kubelet/making/resources.h"
 #include "firmware/node/config/registries.h"
@@ -114,7 +114,7 @@ kubelet::Options kubelet_options(const Config& config) {
   constexpr int scrubs_per_image_scrub = 28;  // images are far larger than all the rest
   options.scrub_interval =
       std::chrono::duration_cast<Milliseconds>(config.scrub_interval) * scrubs_per_image_scrub;
-  options.version = apiserver::git_version;
+  options.version = kube::git_version;
   return options;
 }
 

@@ -163,7 +163,6 @@ controllers::Config controller_options(const Config& config, os::Entropy& entrop
   options.root_ca_pem = std::move(root_ca_pem);
   options.is_pod_gc_threshold_set =
       config.sources.is_set(&config, &config.controller_manager.terminated_pod_gc_threshold);
-  options.migrates_storage = config.apiserver.options.turns_on("storagemigration.k8s.io/v1beta1");
   return options;
 }
 

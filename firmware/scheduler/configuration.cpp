@@ -45,7 +45,7 @@ constexpr Row rows[] = {
     {"NodeResourcesFit", filters | scores, Plugin::node_resources_fit},
     {"VolumeRestrictions", filters, Plugin::volume_restrictions},
     {"NodeVolumeLimits", filters, Plugin::node_volume_limits},
-    {"VolumeBinding", filters | reserve | pre_bind, Plugin::volume_binding},
+    {"VolumeBinding", filters | scores | reserve | pre_bind, Plugin::volume_binding},
     {"VolumeZone", filters, Plugin::volume_zone},
     {"PodTopologySpread", filters | scores, Plugin::pod_topology_spread, 2},
     {"InterPodAffinity", filters | scores, Plugin::inter_pod_affinity, 2},
@@ -74,6 +74,18 @@ Result<> settle(std::string_view kind, json::Value& value) {
 
 // --- what the fields of a file have to do with each other ---
 
+void check_shape(const Scope& owner) {
+  std::int64_t last = -1;
+  owner.each("shape", [&last](const Scope& point, std::size_t) {
+    const std::int64_t here = json::get_int(point.value, "utilization").value_or(0);
+    if (here <= last) {
+      point.add(kube::invalid(point.path.child("utilization"), here,
+                              "values must be sorted in increasing order"));
+    }
+    last = here;
+  });
+}
+
 void check_ratio(const Scope& strategy) {
   const bool is_ratio = strategy.text("type") == "RequestedToCapacityRatio";
   const kube::FieldPath path = strategy.path.child("requestedToCapacityRatio");
@@ -82,17 +94,7 @@ void check_ratio(const Scope& strategy) {
         is_ratio ? kube::required(path, "must be specified when type is RequestedToCapacityRatio")
                  : kube::forbidden(path, "must be nil when type is not RequestedToCapacityRatio"));
   }
-  strategy.with("requestedToCapacityRatio", [](const Scope& ratio) {
-    std::int64_t last = -1;
-    ratio.each("shape", [&last](const Scope& point, std::size_t) {
-      const std::int64_t here = json::get_int(point.value, "utilization").value_or(0);
-      if (here <= last) {
-        point.add(kube::invalid(point.path.child("utilization"), here,
-                                "values must be sorted in increasing order"));
-      }
-      last = here;
-    });
-  });
+  strategy.with("requestedToCapacityRatio", check_shape);
 }
 
 void check_balanced(const Scope& args) {
@@ -138,6 +140,7 @@ void check_args(std::string_view plugin, const Scope& args) {
   if (plugin == "NodeResourcesFit") args.with("scoringStrategy", check_ratio);
   if (plugin == "NodeResourcesBalancedAllocation") check_balanced(args);
   if (plugin == "PodTopologySpread") check_spreads(args);
+  if (plugin == "VolumeBinding") check_shape(args);
   if (args.has("bindingTimeout") && binding_timeout_of(args.value) < std::chrono::seconds(1)) {
     args.add(kube::invalid(args.path.child("bindingTimeout"), args.text("bindingTimeout"),
                            "must be at least 1 second"));
@@ -258,6 +261,16 @@ std::vector<std::string> texts_of(const json::Value& owner, std::string_view key
   return texts;
 }
 
+std::vector<ScoringStrategy::Point> read_shape(const json::Array& points) {
+  constexpr std::int64_t to_hundred = 10;  // scores of the file end at 10
+  std::vector<ScoringStrategy::Point> shape;
+  for (const json::Value& point : points) {
+    shape.push_back({json::get_int(point, "utilization").value_or(0),
+                     json::get_int(point, "score").value_or(0) * to_hundred});
+  }
+  return shape;
+}
+
 void read_strategy(const json::Value& args, Profile& profile) {
   const json::Value& from = *json::find(args, "scoringStrategy");
   ScoringStrategy& strategy = profile.strategy;
@@ -265,12 +278,8 @@ void read_strategy(const json::Value& args, Profile& profile) {
   if (text_of(from, "type") == "MostAllocated")
     strategy.type = ScoringStrategy::Type::most_allocated;
   if (const json::Array* shape = json::get_array(from, "requestedToCapacityRatio", "shape")) {
-    constexpr std::int64_t to_hundred = 10;  // scores of the file end at 10
     strategy.type = ScoringStrategy::Type::requested_to_capacity_ratio;
-    for (const json::Value& point : *shape) {
-      strategy.shape.push_back({json::get_int(point, "utilization").value_or(0),
-                                json::get_int(point, "score").value_or(0) * to_hundred});
-    }
+    strategy.shape = read_shape(*shape);
   }
   profile.ignored_resources = texts_of(args, "ignoredResources");
   profile.ignored_resource_groups = texts_of(args, "ignoredResourceGroups");
@@ -290,6 +299,8 @@ void read_args(std::string_view plugin, const json::Value& args, Profile& profil
   if (plugin == "NodeResourcesFit") read_strategy(args, profile);
   if (plugin == "NodeResourcesBalancedAllocation") profile.balanced = weights_of(args);
   if (plugin == "PodTopologySpread") read_spreads(args, profile);
+  if (const json::Array* shape = json::get_array(args, "shape"))
+    profile.storage_shape = read_shape(*shape);
   if (!text_of(args, "bindingTimeout").empty())
     profile.device_binding_timeout = binding_timeout_of(args);
   if (!text_of(args, "filterTimeout").empty()) profile.has_filter_timeout = true;

@@ -224,8 +224,8 @@ constexpr Hint hints[] = {
     {Plugin::node_volume_limits, cause::node_added, is_node_open},
     // A pod that is placed may bring a volume that this one needs, too.
     {Plugin::node_volume_limits, cause::pod_placed | cause::pod_left, has_claims},
-    {Plugin::node_volume_limits,
-     cause::csi_node | cause::claim | cause::volume | cause::storage_class | cause::attachment},
+    {Plugin::node_volume_limits, cause::csi_node | cause::csi_driver | cause::claim |
+                                     cause::volume | cause::storage_class | cause::attachment},
     {Plugin::volume_binding, cause::node_added | cause::node_labels, is_node_open},
     {Plugin::volume_binding, cause::claim, is_own_claim},
     {Plugin::volume_binding, cause::volume, is_own_volume},

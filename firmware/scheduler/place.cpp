@@ -100,8 +100,8 @@ Placement place(const Nodes& nodes, const PodInfo& pod, std::uint64_t seed, cons
   }
   std::vector<const NodeInfo*> best;
   std::int64_t most = -1;
-  const std::vector<Scores> scores =
-      score(nodes, feasible, pod, neighbours, *around.profile, around.device_preference);
+  const std::vector<Scores> scores = score(nodes, feasible, pod, neighbours, *around.profile,
+                                           around.device_preference, around.storage_utilization);
   for (std::size_t i = 0; i < feasible.size(); ++i) {
     const std::int64_t total = scores[i].total(*around.profile);
     if (total > most) best.clear();

@@ -27,6 +27,7 @@ struct Around {
   std::string_view own_node{};
   /// How near the node is to the data of the pod's volumes. It counts before all scores.
   std::function<int(const NodeInfo& node)> data_locality{};
+  std::function<std::vector<std::int64_t>(const NodeInfo& node)> storage_utilization{};
 };
 
 struct Placement {

@@ -76,7 +76,7 @@ struct Profile {
   std::array<bool, plugin_count> refuses{true, true, true, true, true, true,  true,  true, true,
                                          true, true, true, true, true, false, false, true};
   /// By plugin: what its score counts.
-  std::array<std::int64_t, plugin_count> weights{0, 0, 3, 2, 0, 1, 0, 0, 0, 0, 2, 2, 2, 0, 1, 1};
+  std::array<std::int64_t, plugin_count> weights{0, 0, 3, 2, 0, 1, 0, 0, 1, 0, 2, 2, 2, 0, 1, 1};
   /// How many nodes that fit are compared, in percent of all; 0: the more nodes, the fewer.
   std::int64_t nodes_percent = 0;
 
@@ -90,6 +90,8 @@ struct Profile {
   // InterPodAffinity
   std::int64_t hard_affinity_weight = 1;
   bool ignores_preferences_of_residents = false;
+  // VolumeBinding: by default, the more storage stays free, the better
+  std::vector<ScoringStrategy::Point> storage_shape{{0, 100}, {100, 0}};
   // PodTopologySpread
   std::vector<Spread> spreads = default_spreads();
   // DynamicResources: how long a pod waits for the bindingConditions of its devices

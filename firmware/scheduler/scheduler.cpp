@@ -105,10 +105,12 @@ class Scheduler::Session {
         device_claims_(make_informer(resource_claims)),
         device_classes_(make_informer(device_classes)),
         slices_(make_informer(resource_slices)),
+        taint_rules_(make_informer(device_taint_rules)),
         queue_({.backoff_initial = parts.config.backoff_initial,
                 .backoff_max = parts.config.backoff_max}) {
     attachments_.store().add_index(std::string(by_node), kube::index_by_node);
-    slices_.store().add_handler([this](const kube::Change&) { slices_changed_ = true; });
+    for (kube::Informer* devices : {&slices_, &taint_rules_})
+      devices->store().add_handler([this](const kube::Change&) { slices_changed_ = true; });
     const std::pair<kube::Informer*, Causes> others[] = {{&namespaces_, cause::name_space},
                                                          {&claims_, cause::claim},
                                                          {&volumes_, cause::volume},
@@ -117,6 +119,7 @@ class Scheduler::Session {
                                                          {&device_claims_, cause::device_claim},
                                                          {&device_classes_, cause::device_class},
                                                          {&slices_, cause::slice},
+                                                         {&taint_rules_, cause::slice},
                                                          {&csi_drivers_, cause::csi_driver},
                                                          {&attachments_, cause::attachment},
                                                          {&capacities_, cause::storage_capacity}};
@@ -182,10 +185,10 @@ class Scheduler::Session {
     return kube::Informer(parts_.component.client(), parts_.world.entropy, parts_.logger, resource,
                           {});
   }
-  std::array<kube::Informer*, 14> informers() {
+  std::array<kube::Informer*, 15> informers() {
     return {&nodes_informer_, &pods_informer_, &claims_,     &volumes_,       &classes_,
             &csi_nodes_,      &namespaces_,    &budgets_,    &device_claims_, &device_classes_,
-            &slices_,         &csi_drivers_,   &capacities_, &attachments_};
+            &slices_,         &csi_drivers_,   &capacities_, &attachments_,   &taint_rules_};
   }
   PodInfo read_waiting(const json::Value& pod) {
     return parse_waiting_pod(pod, device_classes_.store());
@@ -193,7 +196,7 @@ class Scheduler::Session {
   DeviceSources device_sources(const PodInfo& pod, const Profile& profile) {
     if (wants_devices(pod) && std::exchange(slices_changed_, false)) {
       selectors_.forget_devices();
-      inventory_ = std::make_unique<Inventory>(slices_.store().list());
+      inventory_ = std::make_unique<Inventory>(slices_.store().list(), taint_rules_.store().list());
     }
     return {device_claims_.store(),
             device_classes_.store(),
@@ -232,6 +235,7 @@ class Scheduler::Session {
   kube::Informer device_claims_;
   kube::Informer device_classes_;
   kube::Informer slices_;
+  kube::Informer taint_rules_;
   std::unique_ptr<Inventory> inventory_ =
       std::make_unique<Inventory>(std::vector<kube::ObjectPtr>());
   bool slices_changed_ = false;  // since the inventory was made

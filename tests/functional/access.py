@@ -7,7 +7,7 @@ import ssl
 
 from harness import Api, tripod_cluster
 
-VARIANTS = ["kubectl-1.32", "kubectl-1.36"]
+VARIANTS = ["kubectl-1.32", "kubectl-sid"]
 
 
 def as_user(t, name, groups="guests", **user):

@@ -14,7 +14,7 @@ from workload import PodHistory
 NODES = 1
 OVERRIDES = {("apiserver", "enable-admission-plugins"): "AlwaysPullImages, EventRateLimit",
              ("apiserver", "admission-control-config-file"): ROOT / "tests/functional/admission.yaml"}
-VARIANTS = ["kubectl-1.36"]
+VARIANTS = ["kubectl-sid"]
 
 PLAIN = {"name": "main", "image": "nginx"}
 SAFE = {**PLAIN, "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}}

@@ -12,11 +12,11 @@ from harness import Skip, tripod_cluster
 from netlab import OwnLoopback, ip, why_not
 from webhook_server import WebhookServer
 
-VARIANTS = ["kubectl-1.36"]
+VARIANTS = ["kubectl-sid"]
 SERVERS = []  # one for all tests
 HELD = threading.Event()  # what /held waits for
 SERVICES = "hooks"  # the namespace of the Services in front of it
-PLACE = OwnLoopback(1, ["kubectl-1.36"])
+PLACE = OwnLoopback(1, ["kubectl-sid"])
 OUTSIDE = "198.51.100.77"  # Endpoints may not name loopback addresses; this one is put on that interface
 
 

@@ -13,7 +13,7 @@ from access import as_user
 from harness import run
 
 NODES = 1
-VARIANTS = ["kubectl-1.32", "kubectl-1.36"]
+VARIANTS = ["kubectl-1.32", "kubectl-sid"]
 HOST = "127.0.0.1"
 ROOT = "/apis/metrics.k8s.io/v1beta1"
 SERVICE = "v1beta1.metrics.k8s.io"

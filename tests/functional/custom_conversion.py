@@ -6,7 +6,7 @@ import json
 from webhook_server import WebhookServer
 
 BOARDS = 1
-VARIANTS = ["kubectl-1.36"]
+VARIANTS = ["kubectl-sid"]
 SERVERS = []  # one for all tests
 TEXT = {"type": "string"}
 

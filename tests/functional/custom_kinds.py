@@ -3,7 +3,7 @@ of all servers, and gone with its definition."""
 
 import json
 
-VARIANTS = ["kubectl-1.32", "kubectl-1.36"]
+VARIANTS = ["kubectl-1.32", "kubectl-sid"]
 SECONDS_MAX = 480
 
 SCHEMA = {"type": "object", "description": "A job that runs by the clock.", "properties": {

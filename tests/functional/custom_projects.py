@@ -7,7 +7,7 @@ from pathlib import Path
 from webhook_server import WebhookServer
 
 BOARDS = 1
-VARIANTS = ["kubectl-1.36"]
+VARIANTS = ["kubectl-sid"]
 PROJECTS = Path(__file__).parent / "projects"
 NAMES = ["argo-cd", "cert-manager", "gateway-api", "longhorn", "metallb", "prometheus-operator"]
 

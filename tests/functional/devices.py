@@ -3,7 +3,7 @@
 import json
 
 NODES = 2
-VARIANTS = ["kubectl-1.36"]
+VARIANTS = ["kubectl-sid"]
 DRIVER = "gpu.example.com"
 
 

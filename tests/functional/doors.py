@@ -22,7 +22,7 @@ from tripod_cluster import API_PORT
 
 NODES = 1
 NODE_FLAGS = ["--run-programs"]
-VARIANTS = ["kubectl-1.32", "kubectl-1.36"]
+VARIANTS = ["kubectl-1.32", "kubectl-sid"]
 
 # Counts slowly after a first burst, and says on its second stream who it is.
 COUNTER = "echo started >&2; for i in 1 2 3 4 5; do echo early $i; done; i=0; while sleep 0.3; do i=$((i+1)); echo late $i; done"

@@ -12,7 +12,7 @@ from siege import Client
 
 ALONE = True
 NODES = 3
-VARIANTS = ["kubectl-1.36"]
+VARIANTS = ["kubectl-sid"]
 API = tripod_cluster.API_PORT
 SECONDS = 10
 ROOT = "/apis/flowcontrol.apiserver.k8s.io/v1"

@@ -77,7 +77,7 @@ def somebody_else_scaled(t, helm, version):
 
 def test_life_of_a_release(t):
     version = t.kubectl_name
-    t.kubectl_name = "kubectl-1.36"
+    t.kubectl_name = "kubectl-sid"
     helm = Helm(t, version, t.namespace())
     sources = t.folder / f"charts-{version}"
     shutil.copytree(CHARTS, sources)

@@ -8,7 +8,7 @@ from harness import Failure
 LONG = True
 NODES = 2
 TOPOLOGIES = ("stacked", "external", "external-tripod")
-VARIANTS = ["kubectl-1.32", "kubectl-1.36"]
+VARIANTS = ["kubectl-1.32", "kubectl-sid"]
 
 
 def make_web(t, namespace, replicas=3):

@@ -7,7 +7,7 @@ import time
 from harness import ROOT
 
 NODES = 3
-VARIANTS = ["kubectl-1.36"]
+VARIANTS = ["kubectl-sid"]
 CHART = (ROOT / "tests/functional/charts/shop.yaml").read_text()
 WORKLOADS = {"deployment/shop-web": "web", "statefulset/shop-db": "postgresql", "daemonset/shop-agent": "agent"}
 # What every namespace has, and events tell of.

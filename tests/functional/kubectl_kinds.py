@@ -10,7 +10,7 @@ import re
 
 from harness import run
 
-VARIANTS = ["kubectl-1.32", "kubectl-1.36"]
+VARIANTS = ["kubectl-1.32", "kubectl-sid"]
 
 TEMPLATE = {"metadata": {"labels": {"app": "story"}}, "spec": {"containers": [{"name": "main", "image": "nginx"}]}}
 WORKLOAD = {"selector": {"matchLabels": {"app": "story"}}, "template": TEMPLATE}

@@ -8,7 +8,7 @@ import time
 from access import as_user
 
 NODES = 2
-VARIANTS = ["kubectl-1.32", "kubectl-1.36"]
+VARIANTS = ["kubectl-1.32", "kubectl-sid"]
 SECONDS_MAX = 480
 ROOT = "/apis/metrics.k8s.io/v1beta1"
 

@@ -4,7 +4,7 @@ import collections
 import json
 
 NODES = 3
-VARIANTS = ["kubectl-1.36"]
+VARIANTS = ["kubectl-sid"]
 TEMPLATE = {"containers": [{"name": "c", "image": "app:1"}]}
 
 

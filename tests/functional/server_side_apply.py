@@ -1,6 +1,6 @@
 """Server-side apply through unmodified kubectl: two managers, conflicts, force, the way there from client-side apply."""
 
-VARIANTS = ["kubectl-1.32", "kubectl-1.36"]
+VARIANTS = ["kubectl-1.32", "kubectl-sid"]
 
 CONFIG_MAP = """apiVersion: v1
 kind: ConfigMap

@@ -43,7 +43,7 @@ def without_archive(t, name):
 
 def test_only_peers_of_stable_suites_must_exist(t):
     environment = without_archive(t, "peers")
-    for name, code in (("kubectl-1.36", os.EX_UNAVAILABLE), ("kubernetes-api", os.EX_UNAVAILABLE), ("go-kubernetes", os.EX_UNAVAILABLE),
+    for name, code in (("kubectl-sid", os.EX_UNAVAILABLE), ("kubernetes-api", os.EX_UNAVAILABLE), ("go-kubernetes", os.EX_UNAVAILABLE),
                        ("helm-4", os.EX_UNAVAILABLE), ("kubectl-1.32", 1)):
         done = run([ROOT / "tools/peers", "path", name], env=environment, check=False)
         assert (done.code, done.out) == (code, "") and "Traceback" not in done.err, done
@@ -60,8 +60,8 @@ def test_another_kubectl_replaces_one_that_is_unavailable(t):
     (peers / "bin").mkdir(parents=True)
     for name in ("kubectl-1.32", "bin/kubectl-1.32"):
         (peers / name).symlink_to(present / name)
-    done = run([sys.executable, ROOT / "tests/functional/run.py", "server_side_apply", "--only", "replicas[kubectl-1.36]"], env=environment)
-    assert "kubectl-1.36 is unavailable, so the tests use" in done.out and done.out.endswith("\n1 passed, 0 failed, 0 skipped\n"), done
+    done = run([sys.executable, ROOT / "tests/functional/run.py", "server_side_apply", "--only", "replicas[kubectl-sid]"], env=environment)
+    assert "kubectl-sid is unavailable, so the tests use" in done.out and done.out.endswith("\n1 passed, 0 failed, 0 skipped\n"), done
 
 
 def test_the_default_tests_need_only_stable_suites(_):

@@ -8,7 +8,7 @@ from harness import ROOT, run
 
 LONG = True
 CLUSTER = False  # it needs its keys before it starts
-VARIANTS = ["kubectl-1.36"]
+VARIANTS = ["kubectl-sid"]
 SESAME = "open-sesame-4711"
 
 KEYS = """apiVersion: apiserver.config.k8s.io/v1

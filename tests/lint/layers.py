@@ -140,7 +140,7 @@ LIBRARIES = {
     "llhttp": (r"llhttp\.h", {"platform/http"}),
     "boost_json": (r"boost/", {"platform/json"}),
     "yaml": (r"yaml\.h", {"platform/yaml"}),
-    "nettle": (r"nettle/", {"platform/tls", "platform/base"}),
+    "nettle": (r"nettle/", {"platform/tls", "platform/pki", "platform/base"}),
     "re2": (r"re2/|absl/", {"platform/regex"}),
     "snappy": (r"snappy\.h", {"platform/snappy"}),
     "lzma": (r"lzma\.h", {"platform/archive"}),

@@ -9,7 +9,7 @@ from source import ROOT, Finding
 
 sys.path.append(str(ROOT / "tools/lib"))
 
-from api_support import FOLDER, GATES, HONOURED, Support  # noqa: E402
+from api_support import FOLDER, GATES, HONOURED, OMITTED, Support  # noqa: E402
 
 TEST = re.compile(r"^TEST\w*\(\w+,\s+(?P<cpp>\w+)\).*?^}$|^def (?P<python>test_\w+).*?(?=^(?:def|class) |^\w+ = |\Z)", re.M | re.S)
 
@@ -61,7 +61,7 @@ def check(tree):
             yield Finding(f"{FOLDER}/support", 1, f"{owner}: {name} has no mark")
     for owner, marks in support.marks.items():
         for name, mark in marks.items():
-            if owner != GATES and mark not in reached:
+            if owner != GATES and mark.mark != OMITTED and mark not in reached:
                 yield Finding(mark.path, mark.line, f"{owner}: no honoured field of a spec leads to {name}")
             if mark.mark == HONOURED and not exists(tree, mark.text):
                 yield Finding(mark.path, mark.line, f"there is no test {mark.text}")
@@ -69,8 +69,8 @@ def check(tree):
                 yield Finding(mark.path, mark.line, f"{mark.text} never sets {name}")
 
 
-def sample(marks):
-    types = "enum Policy A B\ntype Pod\n  2 spec PodSpec\ntype PodSpec\n  1 policy Policy\n  2 os PodOS\ntype PodOS\n  1 name string\n"
+def sample(marks, more=""):
+    types = "enum Policy A B\ntype Pod\n  2 spec PodSpec\ntype PodSpec\n  1 policy Policy\n  2 os PodOS\ntype PodOS\n  1 name string\n" + more
     return {f"{FOLDER}/types/core.v1.txt": types, f"{FOLDER}/support/pods.support": marks, "tests/a.py": TESTS}
 
 
@@ -86,5 +86,6 @@ BAD = [
     (sample(MARKS.replace("test_a", "test_other")), "never sets policy"),
     (sample(MARKS.replace('unsupported "What."', "honoured tests/a.py:test_a")), "never sets A"),
     (sample(MARKS.replace("honoured", "untested")), "expected a name"),
+    (sample(MARKS, "type NodeSpec\n  1 old string\n  2 new string since=1.37\n"), "new has no mark"),
 ]
 GOOD = [sample(MARKS), sample(MARKS.replace('B no-effect "Why."', "B honoured tests/a.py:test_a"))]

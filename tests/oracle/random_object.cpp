@@ -49,6 +49,7 @@ class Maker {
       if (field.name == "apiVersion" || field.name == "kind") {
         if (type.is_kind) return;
       }
+      if (field.since_minor != 0) return;  // Debian's libraries may be older
       // Kubernetes refuses strategic patches of maps of lists.
       if (is_patch_ && field.name == "extra") return;
       if (depth >= depth_max || !random_.chance(likelihood(field, depth))) return;
@@ -207,6 +208,8 @@ const schema::Type& random_kind(Random& random) {
                                                "meta.k8s.io",
                                                "metrics.k8s.io"};
     for (const schema::Type& type : schema::all_types()) {
+      const schema::Field* spec = type.field("spec");
+      if (spec != nullptr && spec->since_minor != 0) continue;
       if (type.is_kind && !type.name.ends_with("List") && !others.contains(type.package->group))
         found.push_back(&type);
     }

@@ -75,7 +75,7 @@ def files(t):
 
 def test_what_kubectl_prints(t):
     pair = same.Pair(t)
-    kubectl, given = t.client("kubectl-1.36"), files(t)
+    kubectl, given = t.client("kubectl-sid"), files(t)
     for path, body in [("namespaces", {"metadata": {"name": "home"}}), ("namespaces/home/serviceaccounts", {"metadata": {"name": "default"}}),
                        ("namespaces/home/serviceaccounts", {"metadata": {"name": "robot"}}), ("nodes", {"metadata": {"name": "n1"}})]:
         pair.both("POST", f"/api/v1/{path}", body)

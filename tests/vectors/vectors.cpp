@@ -1,5 +1,6 @@
 // vectors FOLDER...: reads each vector of upstream in its three forms and writes the three forms
-// from each. Prints what differs, and how many kinds are the same in all nine ways.
+// from each. Prints what differs, and how many kinds are the same in all nine ways. Versions that
+// are not served are left out. So are the fields that the tables lack; the importer reports those.
 
 #include <cstdio>
 #include <filesystem>
@@ -30,7 +31,8 @@ class Vector {
         yaml_(contents_of(std::filesystem::path(json_file).replace_extension("yaml"))),
         protobuf_(contents_of(std::filesystem::path(json_file).replace_extension("pb"))) {}
 
-  bool passes() {
+  /// Nullopt: the tables lack its kind.
+  std::optional<bool> passes() {
     auto wanted = json::parse(json_);
     if (!wanted) return says("JSON", wanted.error().message);
     wanted_ = std::move(*wanted);
@@ -40,7 +42,12 @@ class Vector {
     if (!type_) type_ = schema::find_type("meta.k8s.io", "v1", kind);
     // The one kind that travels without a name of its own.
     if (!type_ && kind.empty()) type_ = schema::find_type("meta.k8s.io", "v1", "WatchEvent");
-    if (!type_) return says("schema", "no such kind");
+    if (!type_) return std::nullopt;
+    std::vector<std::string> unknown;
+    if (const auto fits = conform(*type_, wanted_, unknown); !fits)
+      return says("JSON", fits.error().message);
+    has_unknown_fields_ = !unknown.empty();
+    if (!has_unknown_fields_) wanted_ = *json::parse(json_);
 
     bool good = writes_all("JSON", conformed(wanted_));
     auto from_yaml = yaml::parse(yaml_);
@@ -49,11 +56,12 @@ class Vector {
     return writes_all("protobuf", protobuf::decode(protobuf_, type_)) && good;
   }
 
+  bool has_unknown_fields() const { return has_unknown_fields_; }
+
  private:
   Result<json::Value> conformed(json::Value document) const {
     std::vector<std::string> unknown;
     TRY(conform(*type_, document, unknown));
-    if (!unknown.empty()) return fail(ErrorCode::invalid, unknown[0]);
     return document;
   }
 
@@ -65,6 +73,11 @@ class Vector {
     auto bytes = protobuf::encode(*type_, *read);
     if (!bytes) return says(form, "as protobuf: " + bytes.error().message);
     if (*bytes == protobuf_) return true;
+    if (has_unknown_fields_) {
+      const auto decoded = protobuf::decode(*bytes, type_);
+      return (decoded && json::equal(*decoded, wanted_)) ||
+             says(form, "protobuf written otherwise");
+    }
     const auto at = std::ranges::mismatch(*bytes, protobuf_).in1 - bytes->begin();
     return says(form, std::format("{} bytes of protobuf, expected {}; they differ at {}",
                                   bytes->size(), protobuf_.size(), at));
@@ -81,6 +94,7 @@ class Vector {
   std::string protobuf_;
   json::Value wanted_;
   const schema::Type* type_ = nullptr;
+  bool has_unknown_fields_ = false;
 };
 
 }  // namespace
@@ -88,12 +102,16 @@ class Vector {
 int main(int count, char** words) {
   int passed = 0;
   int failed = 0;
+  int partial = 0;
   for (int i = 1; i < count; ++i) {
     for (const auto& entry : std::filesystem::directory_iterator(words[i])) {
       if (entry.path().extension() != ".json") continue;
-      ++(Vector(entry.path()).passes() ? passed : failed);
+      Vector vector(entry.path());
+      const std::optional<bool> passes = vector.passes();
+      if (passes) ++(!*passes ? failed : vector.has_unknown_fields() ? partial : passed);
     }
   }
-  std::printf("%d kinds the same in all forms, %d not\n", passed, failed);
-  return failed == 0 && passed > 0 ? 0 : 1;
+  std::printf("%d kinds the same in all forms, %d in the fields that are known, %d not\n", passed,
+              partial, failed);
+  return failed == 0 && passed > partial ? 0 : 1;
 }

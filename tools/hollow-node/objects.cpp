@@ -107,7 +107,7 @@ json::Value make_node(const NodeConfig& config, WallTime now) {
   info["kernelVersion"] = "6.1.0-hollow";
   info["osImage"] = "tripod hollow node";
   info["containerRuntimeVersion"] = "hollow://1.0";
-  info["kubeletVersion"] = "v1.36.0-hollow";
+  info["kubeletVersion"] = "v1.37.0-hollow";
   info["kubeProxyVersion"] = "";
   info["operatingSystem"] = "linux";
   info["architecture"] = "amd64";

@@ -19,7 +19,10 @@ ROOT = Path(__file__).resolve().parents[2]
 HERE = debian_archive.CACHE / "peers"
 BIN = HERE / "bin"
 STAMP = ".tripod-stamp"
-KUBERNETES_LIBRARIES = "0.36."
+SERVED_MINOR = int(re.findall(r"minor_version = (\d+)", (ROOT / "firmware/kube/version.h").read_text())[0])
+MINORS_IN_SKEW = (SERVED_MINOR - 1, SERVED_MINOR, SERVED_MINOR + 1)
+KUBERNETES_LIBRARIES = tuple(f"0.{minor}." for minor in MINORS_IN_SKEW)
+KUBERNETES_PROGRAMS = tuple(f"1.{minor}." for minor in MINORS_IN_SKEW)
 UNSTABLE_SUITES = ("forky", "sid")
 
 
@@ -148,9 +151,7 @@ class Kubectl:
     name, path = "kubectl", BIN / "kubectl"
 
     def __init__(self) -> None:
-        minor = int(re.findall(r'git_version = "v1\.(\d+)', (ROOT / "firmware/apiserver/version.h").read_text())[0])
-        skew = tuple(f"1.{each}." for each in (minor - 1, minor, minor + 1))
-        self.candidates = [Program(self.name, suite, "kubectl", skew, "usr/bin/kubectl") for suite in ("trixie", "forky", "sid")]
+        self.candidates = [Program(self.name, suite, "kubectl", KUBERNETES_PROGRAMS, "usr/bin/kubectl") for suite in ("trixie", "forky", "sid")]
         self.fallback = Program(self.name, "trixie", "kubectl", "1.", "usr/bin/kubectl")
 
     def is_here(self) -> bool:
@@ -290,7 +291,7 @@ class GoLibraries:
         compiler = re.search(r"golang-[0-9.]+(?=-go)", apt.record("golang-go")["Depends"])[0]
         version = apt.record("golang-k8s-client-go-dev")["Version"]
         if not version.startswith(KUBERNETES_LIBRARIES):
-            raise Unavailable(f"sid has client-go {version}, and no {KUBERNETES_LIBRARIES}*")
+            raise Unavailable(f"sid has client-go {version}, which is more than one minor version from 0.{SERVED_MINOR}")
         say(f"  {self.name}: {compiler} and {len(self.packages)} libraries, client-go {version}")
         apt.unpack_all([f"{compiler}-go", f"{compiler}-src", *self.packages], apt.folder / "unpacked")
         shutil.rmtree(self.path, ignore_errors=True)
@@ -342,7 +343,7 @@ GO = GoLibraries()
 PEERS = {peer.name: peer for peer in [
     Kubectl(),
     Program("kubectl-1.32", "trixie", "kubectl", "1.32.", "usr/bin/kubectl"),
-    Program("kubectl-1.36", "sid", "kubectl", "1.36.", "usr/bin/kubectl"),
+    Program("kubectl-sid", "sid", "kubectl", KUBERNETES_PROGRAMS, "usr/bin/kubectl"),
     Program("etcdctl", "trixie", "etcd-client", "3.5.", "usr/bin/etcdctl"),
     Program("etcdctl-3.4", "bookworm", "etcd-client", "3.4.", "usr/bin/etcdctl"),
     Program("etcd", "sid", "etcd-server", "3.5.", "usr/bin/etcd"),  # what tests compare with: later patch releases check more rights
@@ -356,7 +357,7 @@ PEERS = {peer.name: peer for peer in [
     Program("prometheus", "bookworm", "prometheus", "2.", "usr/bin/prometheus"),
     # The Go types of Kubernetes' API, with upstream's vectors of every kind.
     *[Program(f"kubernetes-{name}", "sid", f"golang-k8s-{name}-dev", KUBERNETES_LIBRARIES, f"usr/share/gocode/src/k8s.io/{name}")
-      for name in ("api", "apimachinery", "apiextensions-apiserver")],
+      for name in ("api", "apiextensions-apiserver")],
     NodeModules("node-etcd3", "tests/functional/etcd_clients"),
     NodeModules("node-kubernetes", "tests/functional/kubernetes_clients"),
     NodeModules("javascript-linters", "tests/lint/javascript"),

@@ -26,7 +26,7 @@ ROOT = Path(__file__).resolve().parents[2]
 CLIENT_PORT, PEER_PORT, API_PORT, BALANCER_PORT, METRICS_PORT = 2379, 2380, 6444, 6443, 10249
 SERVICE_CIDR = "10.96.0.0/16"
 OPERATORS_CLIENTS = ("kubectl", "etcdctl")  # what an operator of a cluster types
-SUBSTITUTES = {"kubectl-1.36": "kubectl-1.32"}  # for a peer that Debian sid no longer has
+SUBSTITUTES = {"kubectl-sid": "kubectl-1.32"}  # for a peer that Debian sid no longer has
 # Where the members of etcd are: inside the boards, three real etcd beside them, three boards that are members only.
 TOPOLOGIES = ("stacked", "external", "external-tripod")
 

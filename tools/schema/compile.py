@@ -36,7 +36,7 @@ class Field:
         self.flags = {word for word in words[3:] if "=" not in word}
         self.values = dict(word.split("=", 1) for word in words[3:] if "=" in word)
         unknown = (self.flags - {"required", "omitempty", "pointer", "inline", "merge", "replace", "retainKeys"}) | (
-            self.values.keys() - {"list", "key", "default"})
+            self.values.keys() - {"list", "key", "default", "since"})
         if unknown:
             raise ValueError(f"unknown attributes {sorted(unknown)}")
 
@@ -225,7 +225,7 @@ class Compiler:
                           ("required", "omitempty", "pointer", "inline", "merge", "replace", "retainKeys"))
         name = "" if field.name == "-" else field.name
         return (f"    {{{quote(name)}, {type_pointer}, {extra_pointer}, {field.number}, Kind::{kind}, "
-                f"Container::{field.container}, ListType::{list_type}, {flags}}},")
+                f"Container::{field.container}, ListType::{list_type}, {flags}, {field.values.get('since', '1.0')[2:]}}},")
 
     def packed(self):
         """A line for each type, then for each field, in the order of the constants."""

@@ -1,32 +1,30 @@
 #!/usr/bin/env python3
-"""Imports the facts of Kubernetes API types into text tables: into firmware/kube/schema for the versions that a server
-can serve, into tests/vectors/schema for the others, which only upstream's vectors need.
+"""Imports the API types of a Kubernetes release into text tables, and prints what still lacks a decision.
 
-    tools/schema/import.py [--kube-aggregator DIR] [--metrics DIR]
+    tools/schema/import.py CHECKOUT
 
-The sources are Debian's packages of kubernetes/api, apimachinery and apiextensions-apiserver, which tools/peers brings.
-Debian has no packages of kube-aggregator and metrics: their tables stay as they are unless DIR is a checkout. Only facts
-are taken over: names, types, protobuf numbers and the tags that carry meaning; no descriptions. Run it by hand when
-moving to another Kubernetes version; the build reads only the tables. Their format is described in
-firmware/kube/schema/README.md.
+CHECKOUT is the repository kubernetes/kubernetes at the release's tag. Only facts are taken over: names, types, protobuf
+numbers and the tags that carry meaning; no descriptions. The exit code is 1 while a decision is missing.
+docs/project/kubernetes-release.md has the steps, and firmware/kube/schema/README.md the format.
 """
 
 import argparse
 import pathlib
 import re
 import shlex
-import subprocess
 import sys
 
+import release
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-SERVED, ON_REQUEST = ROOT / "firmware/kube/schema/types", ROOT / "tests/vectors/schema"
+TABLES = ROOT / "firmware/kube/schema/types"
 META = "apimachinery/pkg/apis/meta/v1"
 EXTENSIONS = "apiextensions-apiserver/pkg/apis/apiextensions"
 AGGREGATOR = "kube-aggregator/pkg/apis/apiregistration"
 METRICS = "metrics/pkg/apis/metrics"
 # Where types with their own table may be, below k8s.io.
-PLACES = ("api/*/v*", EXTENSIONS + "/v*", AGGREGATOR + "/v*", METRICS + "/v1beta1")
-# For which there is no stable version. Migrations are served only when runtime-config says so.
+PLACES = ("api/*/v*", EXTENSIONS + "/v*", AGGREGATOR + "/v*", METRICS + "/v*")
+# Earlier releases served them. Migrations are stored in that version.
 SERVED_BETA = {METRICS + "/v1beta1", "api/storagemigration/v1beta1"}
 # Stable versions of groups that no client asks for by name.
 NOT_SERVED = {"api/apidiscovery/v2"}
@@ -56,8 +54,8 @@ SKIPPED = {"TypeMeta", "InternalEvent", "Time", "MicroTime", "FieldsV1", "Timest
 
 
 class Package:
-    def __init__(self, path):
-        self.path, self.group = path, ""
+    def __init__(self, path, gates):
+        self.path, self.group, self.gates = path, "", gates
         self.version = path.rsplit("/", 1)[1]
         self.table = ".".join(path.split("/")[-2:])
         self.imports = {}   # alias -> package path
@@ -107,7 +105,8 @@ def read_source(package, text):
             package.group = match.group(1)
         elif match := re.match(r'(?:const )?(\w+)\s+(\w+)\s*=\s*"([^"]*)"$', line):
             if in_const or line.startswith("const "):
-                package.constants.setdefault(match.group(2), []).append(match.group(3))
+                is_off = package.gates.turn_off(tags_of(comments))
+                package.constants.setdefault(match.group(2), []).append(match.group(3) + release.OFF * is_off)
         elif match := re.match(r"type (\w+) struct ?\{(\})?$", line):
             struct = []
             package.structs[match.group(1)] = (tags_of(comments), struct)
@@ -204,7 +203,7 @@ class Importer:
         for value in tags.get("default", [])[:1]:
             if not value.startswith("ref("):
                 words.append("default=" + value)
-        return [" ".join(words)]
+        return [" ".join(words) + release.OFF * package.gates.turn_off(tags)]
 
     @staticmethod
     def merge_words(tag, tags):
@@ -241,13 +240,8 @@ class Importer:
         return "\n".join(lines) + "\n"
 
 
-def peer(name):
-    found = subprocess.run([ROOT / "tools/peers", "path", name], check=True, capture_output=True, text=True)
-    return pathlib.Path(found.stdout.strip())
-
-
-def read_package(folder, path):
-    package = Package(path)
+def read_package(folder, path, gates):
+    package = Package(path, gates)
     for name in ("register.go", "types.go", "types_jsonschema.go", "watch.go", "group_version.go"):
         if (folder / name).exists():
             read_source(package, (folder / name).read_text(encoding="utf-8"))
@@ -258,21 +252,21 @@ def read_package(folder, path):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
-    parser.add_argument("--kube-aggregator", type=pathlib.Path, metavar="DIR")
-    parser.add_argument("--metrics", type=pathlib.Path, metavar="DIR")
-    arguments = parser.parse_args()
-    roots = {name: peer("kubernetes-" + name) for name in ("api", "apimachinery", "apiextensions-apiserver")}
-    roots |= {name: given for name, given in (("kube-aggregator", arguments.kube_aggregator), ("metrics", arguments.metrics))
-              if given}
-    packages = [read_package(roots["apimachinery"] / META.split("/", 1)[1], META)]
-    for place in PLACES:
-        root, pattern = place.split("/", 1)
-        for file in sorted(roots[root].glob(pattern + "/register.go")) if root in roots else []:
-            packages.append(read_package(file.parent, f"{root}/{file.parent.relative_to(roots[root])}"))
+    parser.add_argument("checkout", type=pathlib.Path, metavar="CHECKOUT")
+    checkout = parser.parse_args().checkout
+    modules = checkout / "staging/src/k8s.io"
+    if not modules.is_dir() or not (checkout / release.GATE_LIST).is_file():
+        sys.exit(f"{checkout} is no checkout of kubernetes/kubernetes: it lacks staging/src/k8s.io or {release.GATE_LIST}")
+    gates = release.Gates((checkout / release.GATE_LIST).read_text())
+    folders = [modules / META, *(file.parent for place in PLACES for file in sorted(modules.glob(place + "/register.go")))]
+    packages = [read_package(folder, str(folder.relative_to(modules)), gates) for folder in folders]
     importer = Importer(packages)
-    for package in packages:
-        served = package.path in SERVED_BETA or re.fullmatch(r"v[0-9]+", package.version) and package.path not in NOT_SERVED
-        (SERVED if served else ON_REQUEST).joinpath(package.table + ".txt").write_text(importer.table(package))
+    served = [package for package in packages
+              if package.path in SERVED_BETA or re.fullmatch(r"v[0-9]+", package.version) and package.path not in NOT_SERVED]
+    release.write_tables({TABLES / (package.table + ".txt"): importer.table(package) for package in served}, gates.version)
+    missing = release.missing_decisions(gates)
+    print("\n".join(missing) or f"Every kind, field and feature gate of Kubernetes {gates.version} has a decision.")
+    sys.exit(1 if missing else 0)
 
 
 if __name__ == "__main__":

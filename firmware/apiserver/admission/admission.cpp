@@ -53,6 +53,8 @@ constexpr Plugin rows[] = {
     {.name = "RuntimeClass", .mutate = apply_runtime_class, .validate = check_runtime_class},
     {.name = "CertificateApproval", .validate = check_approver},
     {.name = "CertificateSigning", .validate = check_signer},
+    {.name = "PodCertificateSigning", .validate = check_pod_certificate_signer},
+    {.name = "ClusterTrustBundleAttest", .validate = check_attester},
     {.name = "CertificateSubjectRestriction", .validate = check_subject},
     {.name = "DefaultIngressClass", .mutate = set_ingress_class},
     {.name = "LocalNames", .validate = check_local_names},

@@ -128,6 +128,8 @@ inline constexpr kube::GroupResource nodes{"", "nodes"};
 inline constexpr kube::GroupResource namespaces{"", "namespaces"};
 inline constexpr kube::GroupResource volume_claims{"", "persistentvolumeclaims"};
 inline constexpr kube::GroupResource volumes{"", "persistentvolumes"};
+inline constexpr kube::GroupResource pod_certificate_requests{"certificates.k8s.io",
+                                                              "podcertificaterequests"};
 inline constexpr kube::GroupResource storage_classes{"storage.k8s.io", "storageclasses"};
 
 /// visit(json::Value& container) for all containers of a pod's spec.

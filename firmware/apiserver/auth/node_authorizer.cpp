@@ -107,6 +107,11 @@ Objection own_slices(const Asked& asked) {
                 "can only list/watch/deletecollection resourceslices with nodeName field selector");
 }
 
+Objection own_certificate_requests(const Asked& asked) {
+  return unless(selects_own(asked),
+                "can only list/watch podcertificaterequests with nodeName field selector");
+}
+
 struct NodeRule {
   Rule rule;
   Objection (*objects)(const Asked&);
@@ -122,6 +127,10 @@ constexpr NodeRule rules[] = {
     {{"get", "storage.k8s.io", "volumeattachments"}, related},
     {{"get", "resource.k8s.io", "resourceclaims"}, used},
     {{"create get list watch", "certificates.k8s.io", "certificatesigningrequests"}, any},
+    {{read_verbs, "certificates.k8s.io", "clustertrustbundles"}, any},
+    {{"create", "certificates.k8s.io", "podcertificaterequests"}, any},
+    {{"get", "certificates.k8s.io", "podcertificaterequests"}, used},
+    {{"list watch", "certificates.k8s.io", "podcertificaterequests"}, own_certificate_requests},
     {{"get create update patch delete", "storage.k8s.io", "csinodes"}, own_csi_node},
     {{"create", "core", "nodes"}, any},
     {{read_verbs, "core", "nodes"}, own_node},
@@ -192,7 +201,8 @@ std::string_view node_of(const Identity& identity) {
 
 bool depends_on_pods(const RequestInfo& info) {
   constexpr Words namespaced =
-      "pods secrets configmaps persistentvolumeclaims serviceaccounts resourceclaims";
+      "pods secrets configmaps persistentvolumeclaims serviceaccounts resourceclaims "
+      "podcertificaterequests";
   constexpr Words cluster_scoped = "persistentvolumes volumeattachments resourceslices";
   return info.is_resource && !info.name.empty() &&
          has_word(info.name_space.empty() ? cluster_scoped : namespaced, info.resource);

@@ -106,16 +106,17 @@ void NodeGraph::put_volume(const json::Value& volume) {
       json::get_string(volume, "spec", "azureFile", "secretName"));
 }
 
-void NodeGraph::assign(std::string_view resource, std::string_view name, std::string_view node) {
+void NodeGraph::assign(std::string_view resource, std::string_view name_space,
+                       std::string_view name, std::string_view node) {
   if (node.empty()) {
-    assigned_.erase(key_of(resource, {}, name));
+    assigned_.erase(key_of(resource, name_space, name));
   } else {
-    assigned_.insert_or_assign(key_of(resource, {}, name), std::string(node));
+    assigned_.insert_or_assign(key_of(resource, name_space, name), std::string(node));
   }
 }
 
 void NodeGraph::clear_assigned(std::string_view resource) {
-  const std::string prefix = key_of(resource, {}, {});
+  const std::string prefix = std::format("{}/", resource);
   std::erase_if(assigned_, [&](const auto& entry) { return entry.first.starts_with(prefix); });
 }
 

@@ -24,9 +24,10 @@ class NodeGraph {
   void put_volume(const json::Value& volume);
   void remove_volume(std::string_view name) { volumes_.erase(std::string(name)); }
   void clear_volumes() { volumes_.clear(); }
-  /// A cluster-scoped object that names its node: "volumeattachments", "resourceslices". With an
-  /// empty `node` it is forgotten.
-  void assign(std::string_view resource, std::string_view name, std::string_view node);
+  /// An object that names its node, such as one of "volumeattachments". With an empty `node` it is
+  /// forgotten.
+  void assign(std::string_view resource, std::string_view name_space, std::string_view name,
+              std::string_view node);
   void clear_assigned(std::string_view resource);
 
   /// A pod of `node` uses that object, or ("pods") is it, or the object is assigned to the node.

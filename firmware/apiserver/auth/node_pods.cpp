@@ -12,6 +12,7 @@ constexpr kube::GroupResource pods{"", "pods"};
 constexpr kube::GroupResource volumes{"", "persistentvolumes"};
 constexpr kube::GroupResource attachments{"storage.k8s.io", "volumeattachments"};
 constexpr kube::GroupResource slices{"resource.k8s.io", "resourceslices"};
+constexpr kube::GroupResource pod_requests{"certificates.k8s.io", "podcertificaterequests"};
 
 std::size_t node_field_of(const Resource& row) {
   const auto found = std::ranges::find(row.fields, "spec.nodeName", &SelectableField::path);
@@ -32,18 +33,19 @@ NodePods::NodePods(const Sources& sources)
     : sources_(sources),
       attachments_(graph_, attachments.resource),
       slices_(graph_, slices.resource),
+      pod_requests_(graph_, pod_requests.resource),
       node_field_(node_field_of(sources.of(pods)->resource())) {
   sources.of(pods)->set_observer(*this);
   sources.of(volumes)->set_observer(volumes_);
   sources.of(attachments)->set_observer(attachments_);
   sources.of(slices)->set_observer(slices_);
+  sources.of(pod_requests)->set_observer(pod_requests_);
 }
 
 Task<bool> NodePods::catch_up(std::string resource) const {
-  if (resource == attachments.resource || resource == slices.resource) {
-    const auto done =
-        co_await sources_.catch_up(resource == slices.resource ? slices : attachments);
-    co_return done.has_value();
+  for (const kube::GroupResource* assigned : {&attachments, &slices, &pod_requests}) {
+    if (resource == assigned->resource)
+      co_return (co_await sources_.catch_up(*assigned)).has_value();
   }
   if (!co_await sources_.catch_up(pods)) co_return false;
   co_return (co_await sources_.catch_up(volumes)).has_value();
@@ -93,12 +95,13 @@ void NodePods::Assigned::on_load(const Cache::Objects& objects) {
 
 void NodePods::Assigned::on_change(const StoredObject* now, const StoredObject* before) {
   if (now == nullptr) {
-    graph_.assign(resource_, before->name, {});
+    graph_.assign(resource_, before->name_space, before->name, {});
     return;
   }
   const auto object = json::parse(*now->json.read());
   CHECK(object.has_value());
-  graph_.assign(resource_, now->name, json::get_string(*object, "spec", "nodeName"));
+  graph_.assign(resource_, now->name_space, now->name,
+                json::get_string(*object, "spec", "nodeName"));
 }
 
 }  // namespace tripod::apiserver

@@ -1,5 +1,5 @@
 #pragma once
-// Updates a NodeGraph from the caches of pods, volumes, volume attachments and resource slices, and
+// Updates a NodeGraph from the caches of pods, volumes and the objects that name their node, and
 // does so before any watch shows a new pod to its kubelet.
 
 #include "firmware/apiserver/auth/node_graph.h"
@@ -30,7 +30,7 @@ class NodePods final : public CacheObserver {
     NodeGraph& graph_;
   };
 
-  /// Observes a cluster-scoped resource with spec.nodeName.
+  /// Observes a resource with spec.nodeName.
   class Assigned final : public CacheObserver {
    public:
     Assigned(NodeGraph& graph, std::string_view resource) : graph_(graph), resource_(resource) {}
@@ -52,6 +52,7 @@ class NodePods final : public CacheObserver {
   Volumes volumes_{graph_};
   Assigned attachments_;
   Assigned slices_;
+  Assigned pod_requests_;
   std::size_t node_field_;  // spec.nodeName in StoredObject::fields
 };
 

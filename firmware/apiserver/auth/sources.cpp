@@ -9,17 +9,19 @@ namespace tripod::apiserver {
 namespace {
 
 constexpr std::string_view rbac = "rbac.authorization.k8s.io";
-constexpr std::array<kube::GroupResource, 11> kinds{{{"", "pods"},
-                                                     {"", "persistentvolumes"},
-                                                     {"storage.k8s.io", "volumeattachments"},
-                                                     {"resource.k8s.io", "resourceslices"},
-                                                     {"", "nodes"},
-                                                     {"", "secrets"},
-                                                     {"", "serviceaccounts"},
-                                                     {rbac, "clusterroles"},
-                                                     {rbac, "clusterrolebindings"},
-                                                     {rbac, "roles"},
-                                                     {rbac, "rolebindings"}}};
+constexpr std::array<kube::GroupResource, 12> kinds{
+    {{"", "pods"},
+     {"", "persistentvolumes"},
+     {"storage.k8s.io", "volumeattachments"},
+     {"resource.k8s.io", "resourceslices"},
+     {"certificates.k8s.io", "podcertificaterequests"},
+     {"", "nodes"},
+     {"", "secrets"},
+     {"", "serviceaccounts"},
+     {rbac, "clusterroles"},
+     {rbac, "clusterrolebindings"},
+     {rbac, "roles"},
+     {rbac, "rolebindings"}}};
 
 }  // namespace
 

@@ -23,7 +23,7 @@ class Sources {
 
  private:
   Caches& caches_;
-  std::array<CacheRef, 11> used_;
+  std::array<CacheRef, 12> used_;
 };
 
 }  // namespace tripod::apiserver

@@ -19,6 +19,10 @@ Catalog::Catalog(std::span<const Resource> constants, std::vector<RowRef> others
   rows_.reserve(constants.size() + others.size());
   for (const Resource& row : constants) rows_.emplace_back(RowRef(), &row);  // owned by nobody
   for (RowRef& row : others) (row->served ? rows_ : unserved_).push_back(std::move(row));
+  for (const Resource& row : constants) {
+    if (row.is_view() && !stored_at(row.storage_prefix))
+      unserved_.emplace_back(RowRef(), row.stored_as);
+  }
   for (const RowRef& row : rows_) {
     const kube::GroupVersionKind& kind = row->kind;
     resources_.push_back({hash_of(kind.group, kind.version, row->plural), row.get()});

@@ -199,6 +199,9 @@ struct Resource {
   /// `graceful`.
   std::int64_t (*grace_seconds)(const json::Value& object,
                                 std::optional<std::int64_t> requested) = nullptr;
+  /// The first minor version of Kubernetes that understands this object, if that depends on its
+  /// content (resources/version_skew.h). 0: all do.
+  int (*minor_needed)(const json::Value& object) = nullptr;
   /// Null: every object may be deleted.
   bool (*may_delete)(std::string_view name) = nullptr;
   /// Views translate from and to what is stored.

@@ -36,6 +36,7 @@ constexpr Known known[] = {
     {{"discovery.k8s.io", "v1"}, {16200, 15}},
     {{"resource.k8s.io", "v1"}, {16200, 21}},
     {{"flowcontrol.apiserver.k8s.io", "v1"}, {16100, 21}},
+    {{"storagemigration.k8s.io", "v1"}, {15800, 15}},
     {{"storagemigration.k8s.io", "v1beta1"}, {15800, 9}},
     {{"metrics.k8s.io", "v1beta1"}, {100, 100}},  // as a metrics server registers it
 };

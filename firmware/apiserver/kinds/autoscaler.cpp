@@ -97,6 +97,10 @@ bool is_processor_use(const json::Value& metric) {
 
 }  // namespace
 
+int minor_needed_by_autoscaler(const json::Value& autoscaler) {
+  return json::get_int(autoscaler, "spec", "minReplicas") == 0 ? 37 : 0;
+}
+
 void autoscaler_to_v1(const Resource&, json::Value& autoscaler) {
   json::set(autoscaler, {"apiVersion"}, "autoscaling/v1");
   json::Array others;

@@ -103,12 +103,10 @@ void take_over_profiles(json::Value& pod) {
   }
 }
 
-/// A pod that is limited as a whole also asks as a whole: for what its containers ask together, and
+/// A pod with amounts of its own also asks as a whole: for what its containers ask together, and
 /// where they ask for nothing, for its limit.
 void request_as_a_whole(json::Value& pod) {
-  const json::Object* limits = json::get_object(pod, "spec", "resources", "limits");
-  if (!limits || limits->empty()) return;
-  const json::Object copy = *limits;
+  const kube::Amounts limits = kube::amounts_of(json::find(pod, "spec", "resources", "limits"));
   const kube::Amounts together = kube::pod_amounts(*json::find(pod, "spec"), "requests");
   json::Object& requests = json::ensure_object(pod, "spec", "resources", "requests");
   for (std::string_view name : {"cpu", "memory"}) {
@@ -116,9 +114,30 @@ void request_as_a_whole(json::Value& pod) {
     if (asked != together.end() && !requests.contains(name))
       requests[name] = asked->second.to_string();
   }
-  for (const auto& [name, limit] : copy) {
-    if (!requests.contains(name)) requests[name] = limit;
+  for (const auto& [name, limit] : limits) {
+    if (!requests.contains(name)) requests[name] = limit.to_string();
   }
+}
+
+/// Where a pod asks as a whole and all its containers have a limit, their sum is its limit.
+void limit_as_a_whole(json::Value& pod) {
+  const json::Value spec = *json::find(pod, "spec");
+  const kube::Amounts together = kube::pod_amounts(spec, "limits");
+  for (const auto& [name, request] : kube::amounts_of(json::find(spec, "resources", "requests"))) {
+    const auto has_limit = [&name](const json::Value& container) {
+      return json::find(container, "resources", "limits", name) != nullptr;
+    };
+    if (json::find(spec, "resources", "limits", name) || !together.contains(name) ||
+        !std::ranges::all_of(json::items_of(spec, "containers"), has_limit) ||
+        !std::ranges::all_of(json::items_of(spec, "initContainers"), has_limit))
+      continue;
+    json::set(pod, {"spec", "resources", "limits", name},
+              json::Value(std::max(request, together.at(name)).to_string()));
+  }
+}
+
+bool has_own_amounts(const json::Value& pod, std::string_view list) {
+  return !kube::amounts_of(json::find(pod, "spec", "resources", list)).empty();
 }
 
 /// Old kubelets do not know of it, and would take it away.
@@ -136,7 +155,10 @@ kube::StatusError cannot_bind(std::string_view name, std::string why) {
 }  // namespace
 
 void create_pod(json::Value& pod, const WriteContext& context) {
-  request_as_a_whole(pod);
+  if (has_own_amounts(pod, "limits") || has_own_amounts(pod, "requests")) {
+    request_as_a_whole(pod);
+    limit_as_a_whole(pod);
+  }
   json::Object status;
   status["phase"] = "Pending";
   status["qosClass"] = kube::qos_class(pod);
@@ -159,7 +181,7 @@ void update_pod(json::Value& pod, const json::Value& old, const WriteContext& co
   if (!resizes) return copy(pod, wanted, {"spec", "ephemeralContainers"});
   copy(pod, wanted, {"spec", "resources"});
   for (std::string_view list : {"containers", "initContainers"}) copy_resources(pod, wanted, list);
-  request_as_a_whole(pod);
+  if (has_own_amounts(pod, "limits")) request_as_a_whole(pod);
 }
 
 void update_pod_status(json::Value& pod, const json::Value& old, const WriteContext&) {
@@ -171,6 +193,12 @@ void update_pod_status(json::Value& pod, const json::Value& old, const WriteCont
   const json::Value* before = json::find(old, "status");
   if (!before) return;
   keep_observed_generation(*json::find(pod, "status"), *before);
+  // A client that does not know these fields would drop them.
+  for (const std::string_view key : {"resourceClaimStatuses", "extendedResourceClaimStatus"}) {
+    if (const json::Value* known = json::find(*before, key);
+        known && !json::find(pod, "status", key))
+      json::set(pod, {"status", key}, *known);
+  }
   std::map<std::string_view, const json::Value*> by_type;
   for (const json::Value& condition : json::items_of(*before, "conditions"))
     by_type.emplace(json::get_string(condition, "type"), &condition);

@@ -8,6 +8,7 @@
 
 #include "firmware/apiserver/kinds/columns.h"
 #include "firmware/apiserver/kinds/config_map.h"
+#include "firmware/apiserver/kinds/rows/certificates.h"
 #include "firmware/apiserver/kinds/rows/cluster.h"
 #include "firmware/apiserver/kinds/rows/extensions.h"
 #include "firmware/apiserver/kinds/rows/reviews.h"
@@ -300,11 +301,12 @@ consteval auto joined(const std::array<Resource, sizes>&... parts) {
   return all;
 }
 
-constexpr std::array rows_in_order = joined(
-    first_core, rows::limits, rows::pod_templates, rows::volumes, first_apps, rows::apps,
-    rows::autoscaling, rows::batch, rows::certificates, rows::networking, rows::policy, rows::rbac,
-    rows::authentication, rows::authorization, rows::storage, rows::scheduling, rows::flow_control,
-    rows::node, rows::resource, rows::extensions, rows::admission, others, rows::usage);
+constexpr std::array rows_in_order =
+    joined(first_core, rows::limits, rows::pod_templates, rows::volumes, first_apps, rows::apps,
+           rows::autoscaling, rows::batch, rows::certificates, rows::networking, rows::policy,
+           rows::rbac, rows::authentication, rows::authorization, rows::storage, rows::scheduling,
+           rows::flow_control, rows::node, rows::resource, rows::extensions, rows::admission,
+           others, rows::migrations, rows::usage);
 
 }  // namespace
 
@@ -315,7 +317,7 @@ std::span<const Resource> kinds::lasting_rows() {
   return all_rows().first(rows_in_order.size() - rows::usage.size());
 }
 std::span<const Resource> kinds::optional_rows() {
-  return {&rows::migration, 1};
+  return {&rows::beta_migration, 1};
 }
 
 }  // namespace tripod::apiserver

@@ -1,5 +1,6 @@
 #include "firmware/apiserver/kinds/strategies.h"
 #include "firmware/apiserver/request/identity.h"
+#include "firmware/kube/object.h"
 #include "firmware/kube/validation/warnings.h"
 #include "firmware/kube/volumes/class_change.h"
 
@@ -57,6 +58,34 @@ void create_slice(json::Value& slice, const WriteContext& context) {
 
 void update_slice(json::Value& slice, const json::Value& /*old*/, const WriteContext& context) {
   create_slice(slice, context);
+}
+
+void create_taint_rule(json::Value& rule, const WriteContext& context) {
+  if (!json::find(rule, "spec", "taint", "timeAdded"))
+    json::set(rule, {"spec", "taint", "timeAdded"}, json::Value(to_rfc3339(context.now)));
+}
+
+void update_taint_rule(json::Value& rule, const json::Value& old, const WriteContext& context) {
+  const auto field = [](const json::Value& of, std::string_view key) {
+    return json::get_string(of, "spec", "taint", key);
+  };
+  // Tolerations count from the time at which the taint got its effect.
+  if (field(rule, "effect") != field(old, "effect") &&
+      field(rule, "timeAdded") == field(old, "timeAdded"))
+    json::erase(rule, {"spec", "taint", "timeAdded"});
+  create_taint_rule(rule, context);
+}
+
+int minor_needed_by_claim(const json::Value& claim) {
+  return kube::condition(claim, "Unused") ? 37 : 0;
+}
+
+void create_csi_driver(json::Value& driver, const WriteContext&) {
+  fill_newer_default(driver, nullptr, {"spec", "preventPodSchedulingIfMissing"}, false);
+}
+
+void update_csi_driver(json::Value& driver, const json::Value& old, const WriteContext&) {
+  fill_newer_default(driver, &old, {"spec", "preventPodSchedulingIfMissing"}, false);
 }
 
 void create_volume(json::Value& volume, const WriteContext& context) {

@@ -26,6 +26,9 @@ bool may_delete_namespace(std::string_view name);
 void update_deployment_status(json::Value& deployment, const json::Value& old,
                               const WriteContext& context);
 
+void create_stateful_set(json::Value& set, const WriteContext& context);
+void update_stateful_set(json::Value& set, const json::Value& old, const WriteContext& context);
+
 /// Labels the pods of a job, and selects them by these labels, unless spec.manualSelector says that
 /// the user did.
 void create_job(json::Value& job, const WriteContext& context);
@@ -34,13 +37,21 @@ inline constexpr std::array pod_template_content{std::string_view("template")};
 // HorizontalPodAutoscaler: autoscaling/v1 over what is stored as autoscaling/v2
 void autoscaler_to_v1(const Resource&, json::Value& autoscaler);
 void autoscaler_from_v1(const Resource&, json::Value& autoscaler);
+/// An older controller would leave a workload at zero replicas for good.
+int minor_needed_by_autoscaler(const json::Value& autoscaler);
 
 // PersistentVolume, PersistentVolumeClaim
 void create_claim(json::Value& claim, const WriteContext& context);
 void update_claim(json::Value& claim, const json::Value& old, const WriteContext& context);
+/// An older controller would leave the condition Unused on a claim that is in use again.
+int minor_needed_by_claim(const json::Value& claim);
+void create_csi_driver(json::Value& driver, const WriteContext& context);
+void update_csi_driver(json::Value& driver, const json::Value& old, const WriteContext& context);
 /// A taint of a device gets the time at which it came: tolerations count from then.
 void create_slice(json::Value& slice, const WriteContext& context);
 void update_slice(json::Value& slice, const json::Value& old, const WriteContext& context);
+void create_taint_rule(json::Value& rule, const WriteContext& context);
+void update_taint_rule(json::Value& rule, const json::Value& old, const WriteContext& context);
 void create_volume(json::Value& volume, const WriteContext& context);
 void update_volume_status(json::Value& volume, const json::Value& old, const WriteContext& context);
 
@@ -90,6 +101,18 @@ void create_api_service(json::Value& service, const WriteContext& context);
 bool say_local(json::Value& service, WallTime now);
 json::Value serving_service(const json::Value& service, WallTime now);
 json::Value availability(const json::Value& service, WallTime now);
+
+// For several kinds
+/// The status subresource changes no labels, annotations or finalizers.
+void keep_metadata_in_status_update(json::Value& object, const json::Value& old,
+                                    const WriteContext& context);
+/// Of a view that differs from the stored version only in its name.
+void set_served_version(const Resource& row, json::Value& object);
+void set_stored_version(const Resource& row, json::Value& object);
+/// Fills in a default that an earlier release did not know, if the object is new (`old` is null)
+/// or has the field already. So an update to this release changes no stored object.
+void fill_newer_default(json::Value& object, const json::Value* old, json::Path path,
+                        json::Value value);
 
 // Scale (autoscaling/v1) of a workload
 json::Value scale_of(const Resource& row, const json::Value& workload);

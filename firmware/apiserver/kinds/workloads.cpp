@@ -15,6 +15,19 @@ void update_deployment_status(json::Value& deployment, const json::Value& old,
   }
 }
 
+static void fill_max_unavailable(json::Value& set, const json::Value* old) {
+  if (json::find(set, "spec", "updateStrategy", "rollingUpdate"))
+    fill_newer_default(set, old, {"spec", "updateStrategy", "rollingUpdate", "maxUnavailable"}, 1);
+}
+
+void create_stateful_set(json::Value& set, const WriteContext&) {
+  fill_max_unavailable(set, nullptr);
+}
+
+void update_stateful_set(json::Value& set, const json::Value& old, const WriteContext&) {
+  fill_max_unavailable(set, &old);
+}
+
 void create_job(json::Value& job, const WriteContext&) {
   kube::generate_job_selector(job);
 }

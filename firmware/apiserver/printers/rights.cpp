@@ -8,6 +8,7 @@
 #include "firmware/apiserver/printers/printers.h"
 #include "firmware/kube/object.h"
 #include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::apiserver::printers {
 
@@ -78,6 +79,11 @@ json::Value signing_condition(const json::Value& object, WallTime) {
   if (has("Failed")) text += ",Failed";
   if (!json::get_string(object, "status", "certificate").empty()) text += ",Issued";
   return text_cell(text);
+}
+
+json::Value pod_certificate_state(const json::Value& request, WallTime) {
+  const auto conditions = json::items_of(request, "status", "conditions");
+  return text_cell(conditions.empty() ? "Pending" : json::get_string(conditions.back(), "type"));
 }
 
 json::Value missing_level(const json::Value& object, WallTime) {

@@ -1,8 +1,11 @@
 #include <algorithm>
+#include <set>
 
 #include "firmware/apiserver/printers/format.h"
 #include "firmware/apiserver/printers/printers.h"
 #include "firmware/kube/object.h"
+#include "platform/base/text.h"
+#include "platform/json/items.h"
 
 namespace tripod::apiserver::printers {
 
@@ -65,6 +68,26 @@ json::Value token_audiences(const json::Value& object, WallTime) {
     text += json::get_string(request, "audience");
   }
   return text_cell(text);
+}
+
+json::Value served_versions(const json::Value& definition, WallTime) {
+  std::set<std::string> names;
+  for (const json::Value& version : json::items_of(definition, "spec", "versions")) {
+    if (!json::get_bool(version, "served")) continue;
+    names.insert(std::format("{}{}", json::get_string(version, "name"),
+                             json::get_bool(version, "storage") ? "(storage)" : ""));
+  }
+  return text_cell(join(names, ","));
+}
+
+json::Value is_established(const json::Value& definition, WallTime) {
+  return kube::condition_status(definition, "Established") == "True";
+}
+
+json::Value migration_status(const json::Value& migration, WallTime) {
+  for (const std::string_view type : {"Failed", "Succeeded", "Running"})
+    if (kube::condition_status(migration, type) == "True") return text_cell(type);
+  return text_cell("Unknown");
 }
 
 json::Value migrated_resource(const json::Value& migration, WallTime) {

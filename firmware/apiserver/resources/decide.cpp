@@ -6,6 +6,7 @@
 #include "firmware/apiserver/admission/webhooks/hooks.h"
 #include "firmware/apiserver/auth/node_authorizer.h"
 #include "firmware/apiserver/resources/ownership.h"
+#include "firmware/apiserver/resources/version_skew.h"
 #include "firmware/kube/defaults/defaults.h"
 #include "firmware/kube/object.h"
 #include "firmware/kube/structural/schema.h"
@@ -322,6 +323,10 @@ Task<kube::Outcome<Decision>> decide(Writing* writing, const json::Value* curren
     }
   }
   if (draft.action == Decision::Action::keep) co_return Decision{};
+  if (const int minor = minor_needed_for(writing->row, draft.object, current); minor > 0) {
+    CO_TRY(co_await check_version_skew(&writing->backend, &writing->row,
+                                       std::string(kube::name_of(draft.object)), minor));
+  }
   co_return Decision{draft.action, std::move(draft.object)};
 }
 

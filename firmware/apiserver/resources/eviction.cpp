@@ -46,13 +46,19 @@ Task<kube::Outcome<>> mark_evicted(const Backend* backend, const Call* call, jso
   co_return kube::Outcome<>{};
 }
 
-/// 429: `retry_after` 0 leaves the time to the client.
-std::unexpected<kube::StatusError> refuse(std::string_view why, int retry_after) {
-  auto error = kube::errors::too_many_requests(
-      "Cannot evict pod as it would violate the pod's disruption budget.", retry_after);
+std::unexpected<kube::StatusError> with_budget_cause(kube::StatusError error,
+                                                     std::string_view why) {
   json::set(error.status, {"details", "causes"},
             json::Array{json::Object{{"reason", "DisruptionBudget"}, {"message", why}}});
   return std::unexpected(std::move(error));
+}
+
+/// 429: `retry_after` 0 leaves the time to the client.
+std::unexpected<kube::StatusError> refuse(std::string_view why, int retry_after) {
+  return with_budget_cause(
+      kube::errors::too_many_requests(
+          "Cannot evict pod as it would violate the pod's disruption budget.", retry_after),
+      why);
 }
 
 std::unexpected<kube::StatusError> refuse_for_now(std::string_view budget) {
@@ -91,7 +97,10 @@ kube::Outcome<Decision> charge(const json::Value& current, std::string_view pod,
     return json::get_int(current, "status", key).value_or(0);
   };
   const auto forbid = [&name](std::string_view why) {
-    return std::unexpected(kube::errors::forbidden({"policy", "poddisruptionbudget"}, name, why));
+    return with_budget_cause(
+        kube::errors::forbidden({"policy", "poddisruptionbudget"}, name, why),
+        std::format("The disruption budget {} does not allow evicting pods currently: {}", name,
+                    why));
   };
   if (status("observedGeneration") < kube::generation_of(current)) return refuse_for_now(name);
   const std::int64_t allowed = status("disruptionsAllowed");

@@ -21,10 +21,8 @@ class Usage {
   /// Kubelets are asked in `scope`: they may take longer than whoever wanted to know.
   Usage(Scope& scope, const Backend& backend, Outside outside);
 
-  static bool leads(const kube::GroupVersion& asked) {
-    return asked == kube::GroupVersion{"metrics.k8s.io", "v1beta1"};
-  }
-  /// Another server has taken that over.
+  static bool leads(const kube::GroupVersion& asked) { return asked.group == "metrics.k8s.io"; }
+  /// Another server has taken over a version of that group, and with it the whole group.
   static bool is_elsewhere(const Neighbours& neighbours);
   /// Needs leads(). get and list.
   Task<kube::Outcome<Reply>> answer(const Call* call);

@@ -26,6 +26,13 @@ void set(json::Value& object, std::string_view type, bool status, std::string_vi
       now);
 }
 
+void set_scaled_to_zero(json::Value& object, bool is_zero, WallTime now) {
+  set(object, "ScaledToZero", is_zero, is_zero ? "ScaledToZero" : "NotScaledToZero",
+      is_zero ? "the HPA controller scaled the workload to zero"
+              : "the HPA controller did not scale the workload to zero",
+      now);
+}
+
 /// Keeps what metrics.h and the selectors of other autoscalers read.
 void prune_for_scaling(json::Value& pod) {
   json::keep_fields(json::find(pod, "metadata"), {"name", "labels", "deletionTimestamp"});
@@ -86,6 +93,10 @@ struct AutoscalerController::Look {
   }
   std::string_view selector() const { return json::get_string(scale, "status", "selector"); }
   std::int64_t replicas() const { return json::get_int(scale, "spec", "replicas").value_or(0); }
+  /// Otherwise somebody else has scaled a target of zero replicas down, and it stays so.
+  bool has_scaled_to_zero() const {
+    return kube::condition_status(object, "ScaledToZero") == "True";
+  }
   std::int64_t bound(std::string_view field) const {
     return json::get_int(object, "spec", field).value_or(1);
   }
@@ -195,7 +206,7 @@ Task<void> AutoscalerController::measure(Look* look) {
   // Nobody knows what was wanted before: a new leader must not shrink at once.
   if (!histories_.contains(look->key) && autoscalers_.contains(look->key))
     histories_[look->key].wanted.push_back({look->now, look->replicas()});
-  if (look->replicas() == 0) co_return;
+  if (look->replicas() == 0 && !look->has_scaled_to_zero()) co_return;
   if (!look->selector().empty()) {
     if (auto pods = co_await list_pods(&client, ns, std::string(look->selector())))
       look->pods = std::move(*pods);
@@ -217,7 +228,8 @@ void AutoscalerController::conclude(Look& look) {
       "the HPA controller was able to get the target's current scale", now);
   const std::int64_t current = look.replicas();
   json::set(object, {"status", "currentReplicas"}, json::Value(current));
-  if (current == 0 && look.bound("minReplicas") != 0) {
+  if (current > 0 && look.has_scaled_to_zero()) set_scaled_to_zero(object, false, now);
+  if (current == 0 && !look.has_scaled_to_zero()) {
     set(object, "ScalingActive", false, "ScalingDisabled",
         "scaling is disabled since the replica count of the target is zero", now);
     json::set(object, {"status", "desiredReplicas"}, 0);
@@ -264,6 +276,13 @@ Task<kube::ApiResult<>> AutoscalerController::sync(std::string key) {
   co_await measure(&look);
   conclude(look);
   queue().add_after(key, period);
+  if (const std::int64_t generation = kube::generation_of(*known); generation > 0)
+    json::set(look.object, {"status", "observedGeneration"}, generation);
+  if (look.wanted == 0) {
+    // This comes first: without the condition, nobody would scale the target up again.
+    set_scaled_to_zero(look.object, true, look.now);
+    look.object = CO_TRY(co_await hub().client().update_status(resource, std::move(look.object)));
+  }
   if (look.wanted) {
     const std::string size = std::format("New size: {}; reason: {}", *look.wanted, look.why);
     json::set(look.scale, {"spec", "replicas"}, json::Value(*look.wanted));
@@ -275,6 +294,7 @@ Task<kube::ApiResult<>> AutoscalerController::sync(std::string key) {
       set(look.object, "AbleToScale", true, "SucceededRescale",
           std::format("the HPA controller was able to update the target scale to {}", *look.wanted),
           look.now);
+      set_scaled_to_zero(look.object, look.wanted == 0, look.now);
       json::set(look.object, {"status", "lastScaleTime"}, json::Value(to_rfc3339(look.now)));
       look.notes.push_back(
           note(resource, look.object, kube::EventType::normal, "SuccessfulRescale", size));

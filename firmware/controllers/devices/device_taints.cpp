@@ -1,6 +1,8 @@
 #include "firmware/controllers/devices/device_taints.h"
 
 #include "firmware/controllers/devices/resource_claims.h"
+#include "firmware/controllers/devices/taint_rules.h"
+#include "firmware/kube/nodes/device_key.h"
 #include "firmware/kube/values/seconds.h"
 #include "platform/json/items.h"
 
@@ -36,7 +38,6 @@ bool tolerates(const json::Value& toleration, const json::Value& taint) {
 /// The shortest of the tolerations counts, unless one has no end.
 std::optional<WallTime> end_of_patience(const json::Value& result, const json::Value& taint,
                                         WallTime now) {
-  if (json::get_string(taint, "effect") != "NoExecute") return std::nullopt;
   std::optional<std::int64_t> shortest;
   for (const json::Value& toleration : json::items_of(result, "tolerations")) {
     if (!tolerates(toleration, taint)) continue;
@@ -50,6 +51,26 @@ std::optional<WallTime> end_of_patience(const json::Value& result, const json::V
 
 void keep_earlier(std::optional<WallTime>& first, std::optional<WallTime> other) {
   if (other && (!first || *other < *first)) first = other;
+}
+
+bool evicts(const json::Value& taint) {
+  return json::get_string(taint, "effect") == "NoExecute";
+}
+
+const json::Value& taint_of(const json::Value& rule) {
+  const json::Value* taint = json::find(rule, "spec", "taint");
+  return taint ? *taint : rule;
+}
+
+/// When the pods of the claim must go if the rule has the effect NoExecute.
+std::optional<WallTime> eviction_time_by_rule(const json::Value& claim, const json::Value& rule,
+                                              WallTime now) {
+  std::optional<WallTime> first;
+  for (const json::Value& result : results_of(claim)) {
+    if (kube::DeviceKey::of(result).is_selected_by(rule))
+      keep_earlier(first, end_of_patience(result, taint_of(rule), now));
+  }
+  return first;
 }
 
 void evict(const json::Value& pod, WallTime now, Decision& decision) {
@@ -75,7 +96,7 @@ std::optional<WallTime> eviction_time(const json::Value& claim, const json::Valu
     for (const json::Value& device : json::items_of(slice, "spec", "devices")) {
       if (json::get_string(device, "name") != json::get_string(result, "device")) continue;
       for (const json::Value& taint : json::items_of(device, "taints"))
-        keep_earlier(first, end_of_patience(result, taint, now));
+        if (evicts(taint)) keep_earlier(first, end_of_patience(result, taint, now));
     }
   }
   return first;
@@ -85,7 +106,8 @@ DeviceTaintController::DeviceTaintController(Hub& hub)
     : Controller(hub, "device_taint_eviction", "device-taint-eviction-controller"),
       pods_(hub.informer(kube::resources::pods).store()),
       claims_(hub.informer(resource_claims).store()),
-      slices_(hub.informer(resource_slices).store()) {
+      slices_(hub.informer(resource_slices).store()),
+      rules_(hub.informer(device_taint_rules).store()) {
   slices_.add_index(std::string(by_pool),
                     [](const json::Value& slice, std::vector<std::string>& out) {
                       out.push_back(pool_of(slice));
@@ -98,15 +120,29 @@ DeviceTaintController::DeviceTaintController(Hub& hub)
   slices_.add_handler([this](const kube::Change& change) {
     for (const kube::ObjectPtr& claim : claims_.by_index(by_pool, pool_of(change.latest())))
       queue().add(kube::key_of(*claim));
+    enqueue_rules();
   });
   claims_.add_handler([this](const kube::Change& change) {
     if (change.now) queue().add(kube::key_of(*change.now));
+    enqueue_rules();
   });
   pods_.add_handler([this](const kube::Change& change) {
-    if (!change.now) return;
-    for (const std::string& name : resource_claims_of(*change.now))
-      queue().add(kube::make_key(kube::namespace_of(*change.now), name));
+    for (const std::string& name : resource_claims_of(change.latest())) {
+      queue().add(kube::make_key(kube::namespace_of(change.latest()), name));
+      enqueue_rules();
+    }
   });
+  rules_.add_handler([this](const kube::Change& change) {
+    if (!change.now)
+      return static_cast<void>(evicted_.erase(std::string(kube::uid_of(*change.before))));
+    queue().add(kube::key_of(*change.now));
+    if (!evicts(taint_of(*change.now))) return;
+    for (const kube::ObjectPtr& claim : claims_.list()) queue().add(kube::key_of(*claim));
+  });
+}
+
+void DeviceTaintController::enqueue_rules() {
+  for (const kube::ObjectPtr& rule : rules_.list()) queue().add(kube::key_of(*rule));
 }
 
 /// Its pool has a newer generation.
@@ -119,27 +155,75 @@ bool DeviceTaintController::is_outdated(const json::Value& slice) const {
       [&](const kube::ObjectPtr& other) { return generation(*other) > generation(slice); });
 }
 
+std::vector<kube::ObjectPtr> DeviceTaintController::pods_of(const json::Value& claim) const {
+  std::vector<kube::ObjectPtr> found;
+  for (const json::Value& user : json::items_of(claim, "status", "reservedFor")) {
+    kube::ObjectPtr pod =
+        pods_.get(kube::make_key(kube::namespace_of(claim), json::get_string(user, "name")));
+    if (pod && kube::uid_of(*pod) == json::get_string(user, "uid") && kube::is_pod_active(*pod) &&
+        !json::get_string(*pod, "spec", "nodeName").empty())
+      found.push_back(std::move(pod));
+  }
+  return found;
+}
+
 Decision DeviceTaintController::reconcile(const std::string& key, WallTime now) {
+  if (const kube::ObjectPtr claim = claims_.get(key)) return reconcile_claim(*claim, now);
+  if (const kube::ObjectPtr rule = rules_.get(key)) return reconcile_rule(*rule, now);
+  return {};
+}
+
+Decision DeviceTaintController::reconcile_claim(const json::Value& claim, WallTime now) {
   Decision decision;
-  const kube::ObjectPtr claim = claims_.get(key);
-  if (!claim) return decision;
+  const std::vector<kube::ObjectPtr> pods = pods_of(claim);
   std::optional<WallTime> first;
-  for (const json::Value& result : results_of(*claim)) {
+  for (const json::Value& result : results_of(claim)) {
     for (const kube::ObjectPtr& slice : slices_.by_index(by_pool, pool_of_result(result))) {
-      const auto when = eviction_time(*claim, *slice, now);
+      const auto when = eviction_time(claim, *slice, now);
       if (when && !is_outdated(*slice)) keep_earlier(first, when);
     }
   }
+  for (const kube::ObjectPtr& rule : rules_.list()) {
+    if (!evicts(taint_of(*rule))) continue;
+    const auto when = eviction_time_by_rule(claim, *rule, now);
+    keep_earlier(first, when);
+    if (!when || *when > now) continue;
+    for (const kube::ObjectPtr& pod : pods)
+      evicted_[std::string(kube::uid_of(*rule))].emplace(kube::uid_of(*pod));
+  }
   if (first && *first > now) decision.look_again_in(time_until(*first, now));
   if (!first || *first > now) return decision;
-  for (const json::Value& user : json::items_of(*claim, "status", "reservedFor")) {
-    const kube::ObjectPtr pod =
-        pods_.get(kube::make_key(kube::namespace_of(*claim), json::get_string(user, "name")));
-    if (pod && kube::uid_of(*pod) == json::get_string(user, "uid") && kube::is_pod_active(*pod) &&
-        !json::get_string(*pod, "spec", "nodeName").empty())
-      evict(*pod, now, decision);
-  }
+  for (const kube::ObjectPtr& pod : pods) evict(*pod, now, decision);
   return decision;
+}
+
+Decision DeviceTaintController::reconcile_rule(const json::Value& rule, WallTime now) {
+  RuleImpact impact;
+  for (const kube::ObjectPtr& slice : slices_.list()) {
+    if (is_outdated(*slice)) continue;
+    for (const json::Value& device : json::items_of(*slice, "spec", "devices")) {
+      impact.published_devices += kube::DeviceKey{json::get_string(*slice, "spec", "driver"),
+                                                  json::get_string(*slice, "spec", "pool", "name"),
+                                                  json::get_string(device, "name")}
+                                      .is_selected_by(rule);
+    }
+  }
+  std::set<std::string> pending;
+  std::set<std::string> namespaces;
+  for (const kube::ObjectPtr& claim : claims_.list()) {
+    for (const json::Value& result : results_of(*claim))
+      impact.allocated_devices += kube::DeviceKey::of(result).is_selected_by(rule);
+    if (!eviction_time_by_rule(*claim, rule, now)) continue;
+    for (const kube::ObjectPtr& pod : pods_of(*claim)) {
+      pending.emplace(kube::uid_of(*pod));
+      namespaces.emplace(kube::namespace_of(*pod));
+    }
+  }
+  impact.pending_pods = pending.size();
+  impact.pending_namespaces = namespaces.size();
+  for (const std::string& uid : evicted_[std::string(kube::uid_of(rule))])
+    impact.evicted_pods += !pending.contains(uid);
+  return report_rule_impact(rule, impact, now);
 }
 
 }  // namespace tripod::controllers

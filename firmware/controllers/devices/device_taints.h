@@ -1,6 +1,8 @@
 #pragma once
-// Evicts pods whose devices have a taint with the effect NoExecute in their ResourceSlice
-// (KEP-5055), unless the claim tolerates it. Pure but for the controller.
+// Evicts pods whose devices have a taint with the effect NoExecute, in their ResourceSlice or by a
+// DeviceTaintRule (KEP-5055), unless the claim tolerates it. Pure but for the controller.
+
+#include <set>
 
 #include "firmware/controllers/shell/controller.h"
 
@@ -16,13 +18,20 @@ class DeviceTaintController final : public Controller {
   int workers() const override { return 1; }
 
  private:
-  /// Keys are those of claims.
+  /// Keys are those of claims, and the names of rules.
   Decision reconcile(const std::string& key, WallTime now) override;
+  Decision reconcile_claim(const json::Value& claim, WallTime now);
+  Decision reconcile_rule(const json::Value& rule, WallTime now);
+  void enqueue_rules();
+  /// Those that run with the claim's devices.
+  std::vector<kube::ObjectPtr> pods_of(const json::Value& claim) const;
   bool is_outdated(const json::Value& slice) const;
 
   kube::Store& pods_;
   kube::Store& claims_;
   kube::Store& slices_;
+  kube::Store& rules_;
+  std::map<std::string, std::set<std::string>, std::less<>> evicted_;  // pods by rule, as uids
 };
 
 }  // namespace tripod::controllers

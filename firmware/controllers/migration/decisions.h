@@ -1,6 +1,6 @@
 #pragma once
 // What StorageVersionMigrations and the definitions of their custom kinds say, with the conditions
-// and reasons of Kubernetes 1.36. Pure.
+// and reasons of Kubernetes. Pure.
 //
 // `definition` is the CustomResourceDefinition of the migration's resource; null for other kinds.
 
@@ -8,9 +8,8 @@
 
 namespace tripod::controllers {
 
-inline constexpr kube::Resource storage_version_migrations{"storagemigration.k8s.io", "v1beta1",
-                                                           "storageversionmigrations",
-                                                           "StorageVersionMigration", false};
+inline constexpr kube::Resource storage_version_migrations{
+    "storagemigration.k8s.io", "v1", "storageversionmigrations", "StorageVersionMigration", false};
 inline constexpr kube::Resource custom_definitions{
     "apiextensions.k8s.io", "v1", "customresourcedefinitions", "CustomResourceDefinition", false};
 

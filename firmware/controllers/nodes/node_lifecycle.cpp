@@ -124,12 +124,22 @@ bool NodeLifecycleController::take_eviction(const json::Value& node) {
   return bucket.try_take(hub().clock().now());
 }
 
+/// A cache that lags would make a healthy node look silent.
+Task<bool> NodeLifecycleController::is_lease_current(std::string node) {
+  const kube::ObjectPtr cached = leases_.get(kube::make_key(lease_namespace, node));
+  const auto live =
+      co_await hub().client().get(kube::resources::leases, std::string(lease_namespace), node);
+  if (!live) co_return live.error().is_not_found() || live.error().is_corrupt();
+  co_return cached&& kube::resource_version_of(*cached) == kube::resource_version_of(*live);
+}
+
 Task<void> NodeLifecycleController::check_node(kube::ObjectPtr node) {
   const std::string name(kube::name_of(*node));
   const bool silent = hub().clock().now() > health_[name].seen + config_.grace_period;
   const bool was_ready = ready_status(*node) == "True";
   if (silent) {
     if (auto status = status_of_silent_node(*node, hub().clock().wall_now())) {
+      if (!co_await is_lease_current(name)) co_return;
       Decision decision;
       decision.writes.push_back(update_status(kube::resources::nodes, std::move(*status)));
       auto done = co_await hub().execute(std::move(decision), "node-controller");

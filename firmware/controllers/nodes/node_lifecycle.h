@@ -25,6 +25,7 @@ class NodeLifecycleController final : public Controller {
   /// Keys are pods on tainted nodes: the taint eviction; and nodes whose readiness changed.
   Decision reconcile(const std::string& key, WallTime now) override;
   Task<void> monitor();
+  Task<bool> is_lease_current(std::string node);
   Task<void> check_node(kube::ObjectPtr node);
   Task<void> taint(std::string name);
   Task<void> mark_pods_not_ready(std::string node);

@@ -41,6 +41,25 @@ std::optional<Write> protect_attributes_class(const json::Value& attributes, boo
   return protect(attributes_classes, attributes, "kubernetes.io/vac-protection", in_use);
 }
 
+std::optional<Write> report_claim_use(const json::Value& claim,
+                                      const std::vector<kube::ObjectPtr>& pods, WallTime now) {
+  if (kube::is_deleting(claim) || json::get_string(claim, "status", "phase") != "Bound")
+    return std::nullopt;
+  const bool is_used = std::ranges::any_of(
+      pods, [](const kube::ObjectPtr& pod) { return !kube::is_pod_finished(*pod); });
+  const bool has_new_pod = std::ranges::any_of(pods, [](const kube::ObjectPtr& pod) {
+    return json::get_string(*pod, "status", "phase") == "Pending";
+  });
+  if (is_used && !has_new_pod && !kube::condition(claim, "Unused")) return std::nullopt;
+  const kube::Condition wanted =
+      is_used ? kube::Condition{"Unused", "False", "PodUsingPVC", "A pod refers to this claim."}
+              : kube::Condition{"Unused", "True", "NoPodsUsingPVC", "No pod refers to this claim."};
+  if (kube::condition_status(claim, "Unused") == wanted.status) return std::nullopt;
+  json::Value updated = claim;
+  kube::set_condition(updated, wanted, now);
+  return update_status(kube::resources::claims, std::move(updated));
+}
+
 Decision expire_hold(const json::Value& claim, WallTime now) {
   constexpr std::chrono::minutes hold_max{10};  // a later end comes from a wrong clock
   Decision decision;

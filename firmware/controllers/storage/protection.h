@@ -14,6 +14,11 @@ std::optional<Write> protect_claim(const json::Value& claim, bool in_use);
 std::optional<Write> protect_volume(const json::Value& volume);
 std::optional<Write> protect_attributes_class(const json::Value& attributes, bool in_use);
 
+/// The write that updates the condition Unused of a bound claim, if one is due. `pods` name the
+/// claim. A claim that was in use before this condition existed stays unchanged while that lasts.
+std::optional<Write> report_claim_use(const json::Value& claim,
+                                      const std::vector<kube::ObjectPtr>& pods, WallTime now);
+
 /// Ends a hold (kube/volumes/claim_hold.h) whose time is over or invalid, or asks to be called
 /// then.
 Decision expire_hold(const json::Value& claim, WallTime now);

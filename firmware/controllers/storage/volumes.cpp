@@ -75,12 +75,12 @@ void VolumeController::retry_unbound() {
 
 void VolumeController::on_pod(const kube::Change& change) {
   const json::Value& pod = change.latest();
-  if (!change.now || is_shut_down(pod)) {
+  if (!change.now || !change.before || is_shut_down(pod) || kube::is_pod_finished(pod)) {
     for (const std::string& name : claims_of(pod))
       queue().add(with(claim_prefix, kube::make_key(kube::namespace_of(pod), name)));
-  } else if (!change.before && !claims_to_make(pod).empty()) {
-    queue().add(with(pod_prefix, kube::key_of(pod)));
   }
+  if (!change.before && !claims_to_make(pod).empty())
+    queue().add(with(pod_prefix, kube::key_of(pod)));
 }
 
 Decision VolumeController::look_at_claim(const std::string& key, WallTime now) {
@@ -108,6 +108,10 @@ Decision VolumeController::look_at_claim(const std::string& key, WallTime now) {
                                   .provisioner = choice_.provisioner});
   if (choice_.again_after) decision.look_again_in(*choice_.again_after);
   if (hold.again_after) decision.look_again_in(*hold.again_after);
+  // The API refuses this write while a board has an older release, so nothing may depend on it.
+  if (!decision.writes.empty() || decision.again_after) return decision;
+  if (auto write = report_claim_use(*claim, users, now))
+    decision.writes.push_back(std::move(*write));
   return decision;
 }
 

@@ -16,7 +16,7 @@ inline constexpr std::string_view apiserver_paths[] = {"/flagz",   "/healthz", "
 
 struct ComponentInfo {
   std::string_view name;     // "kube-apiserver"
-  std::string_view version;  // "v1.36.3+tripod"
+  std::string_view version;  // "v1.37.0+tripod"
   WallTime started;
   const std::vector<std::pair<std::string, std::string>>& flags;
   std::span<const std::string_view> paths;  // that help to debug it

@@ -65,6 +65,7 @@ struct Field {
   bool patch_merge : 1 = false;    // patchStrategy=merge
   bool patch_replace : 1 = false;  // patchStrategy=replace
   bool retain_keys : 1 = false;    // patchStrategy=retainKeys
+  std::uint8_t since_minor = 0;    // 37 if Kubernetes 1.37 added it; 0 for older fields
 
   bool is_list() const { return container == Container::list; }
   bool is_map() const { return container == Container::map; }

@@ -119,8 +119,8 @@ const validation::KindRules* rules_of(std::string_view group, std::string_view k
         validation::core_rules(), validation::batch_rules(), validation::rbac_rules(),
         validation::networking_rules(), validation::storage_rules(), validation::device_rules(),
         validation::volume_rules(), validation::autoscaling_rules(), validation::quota_rules(),
-        validation::cluster_rules(), validation::extension_rules(), validation::definition_rules(),
-        validation::event_rules()}) {
+        validation::certificate_rules(), validation::cluster_rules(), validation::extension_rules(),
+        validation::definition_rules(), validation::event_rules()}) {
     for (const validation::KindRules& rule : rules) {
       if (rule.kind == kind && rule.group == group) return &rule;
     }

@@ -10,6 +10,7 @@ void check_status(std::string_view kind, const Scope& object, const json::Value*
 
 /// Of a CertificateSigningRequest's `status` subresource, which issues and does not approve.
 void check_certificate_status(const Scope& request, const json::Value& old);
+void check_pod_certificate_status(const Scope& request, const json::Value& old);
 void check_device_claim_status(const Scope& claim, const json::Value* old);
 void check_job_status(const Scope& job, const json::Value& old);
 /// How many indexes a text like "1,3-5" names; they must rise, and be below `completions`.

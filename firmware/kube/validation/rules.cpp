@@ -121,6 +121,19 @@ void check_immutable(const Scope& scope, const json::Value& old, std::string_vie
   }
 }
 
+void check_conditions(const Scope& owner) {
+  std::set<std::string_view> types;
+  owner.each("conditions", [&types](const Scope& condition, std::size_t) {
+    const std::string_view type = condition.text("type");
+    if (!types.insert(type).second) condition.add(duplicate(condition.path.child("type"), type));
+    condition.check("type", check_qualified_name(type));
+    if (condition.require("status")) condition.one_of("status", {"False", "True", "Unknown"});
+    condition.non_negative("observedGeneration");
+    condition.require("lastTransitionTime");
+    condition.require("reason");
+  });
+}
+
 void check_labels_of(const Scope& scope, std::string_view key) {
   validate_labels(scope.find(key), scope.path.child(key), scope.errors);
 }

@@ -80,6 +80,8 @@ bool is_none(const json::Value* count_or_percent);
 void check_quantity(const Scope& scope, std::string_view key);
 /// `key` must be what it was in `old`; absent, empty and null are the same.
 void check_immutable(const Scope& scope, const json::Value& old, std::string_view key);
+/// The list `conditions`, whose elements are of the type metav1.Condition.
+void check_conditions(const Scope& owner);
 void check_labels_of(const Scope& scope, std::string_view key);
 void check_annotations(const Scope& meta);
 /// One of Kubernetes' own finalizers, or one with a domain.
@@ -126,6 +128,7 @@ std::span<const KindRules> pod_rules();
 // groups/
 std::span<const KindRules> autoscaling_rules();
 std::span<const KindRules> batch_rules();
+std::span<const KindRules> certificate_rules();
 std::span<const KindRules> cluster_rules();
 std::span<const KindRules> definition_rules();
 std::span<const KindRules> event_rules();

@@ -98,6 +98,8 @@ void check_status(std::string_view kind, const Scope& object, const json::Value*
   if (kind == "Node") return object.with("status", check_node_status);
   if (kind == "Job" && old) return check_job_status(object, *old);
   if (kind == "CertificateSigningRequest" && old) return check_certificate_status(object, *old);
+  if (kind == "PodCertificateRequest" && old) return check_pod_certificate_status(object, *old);
+  if (kind == "DeviceTaintRule") return object.with("status", check_conditions);
   if (kind == "ResourceClaim") return check_device_claim_status(object, old);
   const auto* rule = std::ranges::find(counts, kind, &Counts::kind);
   if (rule == std::end(counts)) return;

@@ -66,7 +66,7 @@ struct RoomRequest {
 
 class Images {
  public:
-  /// `lane` is for nothing else: what is done on it takes long. All outlive the object.
+  /// `lane` is only for work that takes long. All outlive the object.
   Images(os::World world, os::FileTrees& trees, os::Lane& lane, ImageOptions options);
 
   /// Makes the folder, and removes what an earlier process left half done.

@@ -8,7 +8,8 @@
 
 namespace tripod::kubelet {
 
-enum class Holder : std::uint8_t { config_map, secret };
+/// The name of a `trust_bundle` is the query of volumes/trust_bundles.h.
+enum class Holder : std::uint8_t { config_map, secret, trust_bundle };
 
 /// Those that were read; null: there is none of that name.
 using Objects = std::map<std::pair<Holder, std::string>, kube::ObjectPtr>;

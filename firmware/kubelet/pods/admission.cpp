@@ -18,7 +18,8 @@ constexpr std::string_view safe_controls[] = {
     "net.ipv4.ping_group_range",        "net.ipv4.tcp_fin_timeout",
     "net.ipv4.tcp_keepalive_intvl",     "net.ipv4.tcp_keepalive_probes",
     "net.ipv4.tcp_keepalive_time",      "net.ipv4.tcp_rmem",
-    "net.ipv4.tcp_syncookies",          "net.ipv4.tcp_wmem"};
+    "net.ipv4.tcp_syncookies",          "net.ipv4.tcp_wmem",
+    "net.ipv4.tcp_notsent_lowat",       "net.ipv4.tcp_slow_start_after_idle"};
 
 /// Empty: it may be set.
 std::string_view objection(const json::Value& pod, std::string_view control,

@@ -4,6 +4,7 @@
 #include <format>
 #include <map>
 
+#include "firmware/kube/version.h"
 #include "platform/async/sync.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/text.h"
@@ -276,7 +277,8 @@ Task<Result<>> http_get(os::World world, https::Url url, const json::Value* acti
     co_return fail(ErrorCode::too_large,
                    std::format("more than {} httpHeaders", probe_headers_max));
   std::string_view host = own_host_header(*action);
-  const std::string_view user_agent = is_hook ? "kube-lifecycle/1.36" : "kube-probe/1.36";
+  const std::string user_agent =
+      std::format("kube-{}/1.{}", is_hook ? "lifecycle" : "probe", kube::minor_version);
   const bool wants_tls = url.tls;
   std::string referer;
   for (int requests = 1;; ++requests) {

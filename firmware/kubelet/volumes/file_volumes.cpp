@@ -107,11 +107,14 @@ Result<> write_files(os::PodGround& ground, const std::string& folder, const std
   return outcome;
 }
 
+bool has_source(const json::Value& volume, std::string_view kind) {
+  return std::ranges::any_of(
+      json::items_of(volume, "projected", "sources"),
+      [kind](const json::Value& source) { return json::find(source, kind) != nullptr; });
+}
+
 bool has_token(const json::Value& volume) {
-  return std::ranges::any_of(json::items_of(volume, "projected", "sources"),
-                             [](const json::Value& source) {
-                               return json::find(source, "serviceAccountToken") != nullptr;
-                             });
+  return has_source(volume, "serviceAccountToken");
 }
 
 MemoryBudget::Item budget_item(const json::Value& volume) {
@@ -156,10 +159,15 @@ std::string FileVolumes::path_of(std::string_view volume) const {
 }
 
 Task<Result<>> FileVolumes::update(kube::ObjectPtr pod) {
-  // Tokens go first and by themselves: they expire, also while another volume cannot be updated.
-  Sources groups[2];
-  for (const json::Value& volume : json::items_of(*pod, "spec", "volumes"))
-    if (comes_from_api(volume)) groups[has_token(volume) ? 0 : 1].push_back(&volume);
+  // Tokens and then certificates go first: they expire, also while another volume cannot be updated.
+  Sources groups[3];
+  for (const json::Value& volume : json::items_of(*pod, "spec", "volumes")) {
+    if (comes_from_api(volume))
+      groups[has_source(volume, "podCertificate") ? 1
+             : has_token(volume)                  ? 0
+                                                  : 2]
+          .push_back(&volume);
+  }
   if (volumes_.empty())
     for (const Sources& group : groups) co_await locate(pod, &group);
   for (const Sources& group : groups) {
@@ -209,11 +217,16 @@ Task<Result<>> FileVolumes::update_all(kube::ObjectPtr pod, const Sources* sourc
         std::format("the pod's volumes ask for more than {} different tokens", tokens_max));
   }
   CO_TRY(co_await fill_tokens(pod, &tokens));
+  Result<Certificates> certificates;
+  if (!sources->empty() && has_source(*sources->front(), "podCertificate"))
+    certificates = co_await certificates_.update(pod);
+  if (!certificates) co_return wrap("MountVolume.SetUp failed", certificates.error());
   const LoadedObjects loaded = CO_TRY(
       co_await commons_.objects.read(std::string(kube::namespace_of(*pod)), std::move(wanted)));
   const std::set<std::string_view> used = used_volumes(*pod);
   for (const json::Value* source : *sources) {
-    const Result<> updated = co_await update_one(pod, source, &loaded.objects, &tokens);
+    const Result<> updated =
+        co_await update_one(pod, source, &loaded.objects, &tokens, &*certificates);
     if (!updated && updated.error() == ErrorCode::not_found &&
         !used.contains(json::get_string(*source, "name")))
       continue;
@@ -224,13 +237,14 @@ Task<Result<>> FileVolumes::update_all(kube::ObjectPtr pod, const Sources* sourc
 
 /// The files are made twice, and only on the lane: so those of one volume are in memory at a time.
 Task<Result<>> FileVolumes::update_one(kube::ObjectPtr pod, const json::Value* source,
-                                       const Objects* objects, const Tokens* tokens) {
+                                       const Objects* objects, const Tokens* tokens,
+                                       const Certificates* certificates) {
   const std::string name(json::get_string(*source, "name"));
   Volume& volume = volumes_.at(name);
   const json::Value allocatable = commons_.allocatable;
   const PodFacts facts{.pod = *pod, .ips = {}, .host_ips = {}, .allocatable = &allocatable};
   const Summary wanted = CO_TRY(co_await commons_.on_lane([&]() -> Result<Summary> {
-    const auto files = TRY(files_of(*source, facts, *objects, *tokens));
+    const auto files = TRY(files_of(*source, facts, *objects, *tokens, *certificates));
     const std::uint64_t hash = hash_of(files);
     return Summary{
         .hash = hash,
@@ -247,7 +261,7 @@ Task<Result<>> FileVolumes::update_one(kube::ObjectPtr pod, const json::Value* s
     const std::string version =
         std::format("{}-{:016x}", version_prefix(wanted.hash), commons_.world.entropy.next());
     CO_TRY(co_await commons_.on_lane([&]() -> Result<> {
-      const auto files = TRY(files_of(*source, facts, *objects, *tokens));
+      const auto files = TRY(files_of(*source, facts, *objects, *tokens, *certificates));
       // Before the first write, no container has had the volume.
       const os::BareFolder own = volume.written
                                      ? TRY(open_own_folder(commons_.ground, volume.folder))

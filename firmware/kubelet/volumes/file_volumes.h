@@ -4,7 +4,7 @@
 // hold secrets: they are in memory and count against the MemoryBudget. Loop thread only.
 
 #include "firmware/kubelet/commons.h"
-#include "firmware/kubelet/volumes/files.h"
+#include "firmware/kubelet/volumes/pod_certificates.h"
 
 namespace tripod::kubelet {
 
@@ -14,7 +14,7 @@ class FileVolumes {
   static constexpr std::uint64_t disk_bytes_max = 32 * 1024 * 1024;
   static constexpr std::size_t tokens_max = 64;
 
-  explicit FileVolumes(Commons& commons) : commons_(commons) {}
+  explicit FileVolumes(Commons& commons) : commons_(commons), certificates_(commons) {}
 
   /// Writes what has changed. A volume that is there and would grow beyond a limit keeps its files,
   /// and an event says so; that is no failure.
@@ -41,13 +41,14 @@ class FileVolumes {
   Task<void> locate(kube::ObjectPtr pod, const Sources* sources);
   Task<Result<>> update_all(kube::ObjectPtr pod, const Sources* sources);
   Task<Result<>> update_one(kube::ObjectPtr pod, const json::Value* source, const Objects* objects,
-                            const Tokens* tokens);
+                            const Tokens* tokens, const Certificates* certificates);
   Task<Result<>> fill_tokens(kube::ObjectPtr pod, Tokens* tokens);
   Result<> reserve(const json::Value& pod, const json::Value& source, std::uint64_t bytes);
 
   Commons& commons_;
   std::map<std::string, Volume, std::less<>> volumes_;  // by name
   std::map<TokenWish, Token> tokens_;
+  PodCertificates certificates_;
 };
 
 /// The answered TokenRequest for a token that is bound to the pod.

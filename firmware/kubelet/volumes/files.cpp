@@ -5,6 +5,7 @@
 
 #include "firmware/kube/object.h"
 #include "firmware/kubelet/pods/steps.h"
+#include "firmware/kubelet/volumes/trust_bundles.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
 
@@ -132,7 +133,51 @@ std::optional<std::int64_t> common_user(const json::Value& pod) {
   return users.size() == 1 ? *users.begin() : std::nullopt;
 }
 
+/// The content of a credential's files, by the field that has a file's path.
+using Credential = std::map<std::string_view, std::string>;
+
+Result<Credential> trust_anchors(const json::Value& source, const Objects& objects) {
+  const auto found = objects.find({Holder::trust_bundle, trust_bundle_query(source)});
+  if (found != objects.end() && found->second)
+    return Credential{{"path", std::string(json::get_string(*found->second, "data", "pem"))}};
+  if (json::get_bool(source, "optional")) return Credential{{"path", ""}};
+  if (const std::string_view name = json::get_string(source, "name"); !name.empty())
+    return fail(ErrorCode::not_found, std::format("ClusterTrustBundle \"{}\" not found", name));
+  return fail(ErrorCode::not_found,
+              "combination of signerName and labelSelector matched zero ClusterTrustBundles");
+}
+
+Result<Credential> token_of(const json::Value& source, const Tokens& tokens) {
+  const auto found = tokens.find(wish_of(source));
+  if (found == tokens.end()) return fail(ErrorCode::unavailable, "the token is not there yet");
+  return Credential{{"path", found->second}};
+}
+
+Result<Credential> certificate_of(const std::string& id, const Certificates& certificates) {
+  const auto found = certificates.find(id);
+  if (found == certificates.end())
+    return fail(ErrorCode::unavailable, "credential bundle is not issued yet");
+  const auto& [key, chain] = found->second;
+  return Credential{
+      {"credentialBundlePath", key + chain}, {"keyPath", key}, {"certificateChainPath", chain}};
+}
+
+Result<> add_credential(const json::Value& source, const Credential& credential, unsigned mode,
+                        std::optional<std::int64_t> user, Files& files) {
+  for (const auto& [field, content] : credential) {
+    const std::string_view path = json::get_string(source, field);
+    if (path.empty()) continue;
+    TRY(files.add(std::string(path), content, mode));
+    files.all.back().user = static_cast<std::uint32_t>(user.value_or(0));
+  }
+  return {};
+}
+
 }  // namespace
+
+std::string certificate_id(const json::Value& volume, std::size_t index) {
+  return std::format("{}/{}", json::get_string(volume, "name"), index);
+}
 
 std::set<std::string_view> used_volumes(const json::Value& pod) {
   std::set<std::string_view> names;
@@ -160,11 +205,14 @@ void add_references(const json::Value& volume, Objects& objects, Tokens& tokens)
       objects.try_emplace({reference.holder, reference.name});
     if (const json::Value* token = json::find(*part, "serviceAccountToken"))
       tokens.try_emplace(wish_of(*token));
+    if (const json::Value* bundle = json::find(*part, "clusterTrustBundle"))
+      objects.try_emplace({Holder::trust_bundle, trust_bundle_query(*bundle)});
   }
 }
 
 Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFacts& facts,
-                                         const Objects& objects, const Tokens& tokens) {
+                                         const Objects& objects, const Tokens& tokens,
+                                         const Certificates& certificates) {
   Files files;
   Containers containers;
   for (const Member& member : members_of(facts.pod)) containers[member.name] = &member.spec;
@@ -174,17 +222,21 @@ Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFac
     if (const auto given = json::get_int(volume, kind, "defaultMode"))
       mode = static_cast<unsigned>(*given);
   }
-  for (const json::Value* part : parts_of(volume)) {
+  const unsigned private_mode = user || has_fs_group(facts.pod) ? 0600 : mode;
+  const std::vector<const json::Value*> parts = parts_of(volume);
+  for (std::size_t index = 0; index < parts.size(); ++index) {
+    const json::Value* part = parts[index];
     if (const Reference reference = reference_of(*part); reference.source != nullptr) {
       TRY(add_object(reference, kube::namespace_of(facts.pod), mode, objects, files));
     } else if (const json::Value* fields = json::find(*part, "downwardAPI")) {
       TRY(add_fields(*fields, facts, containers, mode, files));
     } else if (const json::Value* token = json::find(*part, "serviceAccountToken")) {
-      const auto found = tokens.find(wish_of(*token));
-      if (found == tokens.end()) return fail(ErrorCode::unavailable, "the token is not there yet");
-      TRY(files.add(std::string(json::get_string(*token, "path")), found->second,
-                    user || has_fs_group(facts.pod) ? 0600 : mode));
-      files.all.back().user = static_cast<std::uint32_t>(user.value_or(0));
+      TRY(add_credential(*token, TRY(token_of(*token, tokens)), private_mode, user, files));
+    } else if (const json::Value* bundle = json::find(*part, "clusterTrustBundle")) {
+      TRY(add_credential(*bundle, TRY(trust_anchors(*bundle, objects)), private_mode, user, files));
+    } else if (const json::Value* own = json::find(*part, "podCertificate")) {
+      const Credential issued = TRY(certificate_of(certificate_id(volume, index), certificates));
+      TRY(add_credential(*own, issued, private_mode, user, files));
     } else {
       return fail(ErrorCode::unsupported,
                   "a source of this projected volume is not supported by this node");

@@ -2,6 +2,8 @@
 
 #include <format>
 
+#include "firmware/kubelet/volumes/trust_bundles.h"
+
 namespace tripod::kubelet {
 namespace {
 
@@ -44,6 +46,12 @@ Task<Result<Semaphore::Permit>> Semaphore::acquire() {
 Task<Result<kube::ObjectPtr>> ObjectReader::read_one(std::string name_space, Holder holder,
                                                      std::string name) {
   const Semaphore::Permit permit = CO_TRY(co_await requests_.acquire());
+  if (holder == Holder::trust_bundle) {
+    const auto pem = CO_TRY(co_await read_trust_anchors(&api_, std::move(name)));
+    if (!pem) co_return kube::ObjectPtr();
+    co_return std::make_shared<const json::Value>(
+        json::Object{{"data", json::Object{{"pem", *pem}}}});
+  }
   const kube::Resource resource =
       holder == Holder::secret ? kube::resources::secrets : kube::resources::config_maps;
   auto whole = co_await api_.get(resource, std::move(name_space), std::move(name));

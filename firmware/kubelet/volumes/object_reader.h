@@ -1,5 +1,5 @@
 #pragma once
-// Reads the ConfigMaps and Secrets that pods refer to, and bounds how much of them is in memory at
+// Reads the ConfigMaps, Secrets and trust bundles that pods refer to, and bounds how much of them is in memory at
 // a time, however many pods start together. Loop thread only.
 
 #include <list>
@@ -29,7 +29,7 @@ class Semaphore {
 };
 
 struct LoadedObjects {
-  Objects objects;  // only their data
+  Objects objects;  // only their data; of trust bundles, the key "pem"
   /// Held if they are large. Other pods with large objects wait until it is released, so do not
   /// keep this while waiting for something slow.
   Semaphore::Permit permit = {};

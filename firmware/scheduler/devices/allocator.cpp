@@ -85,13 +85,10 @@ bool tolerates(const json::Value& request, const json::Value& taint) {
 }
 
 bool is_welcome(const Device& device, const json::Value& request) {
-  bool welcome = true;
-  each(*device.spec, {"taints"}, [&](const json::Value& taint) {
-    const std::string_view effect = json::get_string(taint, "effect");
-    if (effect == "NoSchedule" || effect == "NoExecute")
-      welcome = welcome && tolerates(request, taint);
+  return std::ranges::all_of(device.taints, [&request](const json::Value* taint) {
+    const std::string_view effect = json::get_string(*taint, "effect");
+    return (effect != "NoSchedule" && effect != "NoExecute") || tolerates(request, *taint);
   });
-  return welcome;
 }
 
 bool is_shared(const Device& device) {

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <format>
 
+#include "firmware/kube/nodes/device_key.h"
 #include "firmware/scheduler/plugins/node_rules.h"
+#include "platform/json/items.h"
 
 namespace tripod::scheduler {
 namespace {
@@ -25,7 +27,9 @@ bool reaches(const NodeInfo& node, const Device& device) {
   return reaches(node, by_device ? *device.spec : *device.slice);
 }
 
-Inventory::Inventory(const std::vector<kube::ObjectPtr>& slices) {
+Inventory::Inventory(const std::vector<kube::ObjectPtr>& slices,
+                     std::vector<kube::ObjectPtr> taint_rules)
+    : taint_rules_(std::move(taint_rules)) {
   for (const kube::ObjectPtr& slice : slices) {
     const json::Value* spec = json::find(*slice, "spec");
     if (!spec) continue;
@@ -57,11 +61,23 @@ Inventory::Inventory(const std::vector<kube::ObjectPtr>& slices) {
         pool.is_valid = names.insert(device).second && pool.is_valid;
         pool.devices.push_back(
             {std::format("{}/{}", name, device), device, &(*devices)[i], &spec, &pool});
+        add_taints(pool.devices.back());
       }
     }
     if (is_shared) shared_.push_back(&pool);
     if (is_shared) continue;
     for (std::string_view node : nodes) local_[std::string(node)].push_back(&pool);
+  }
+}
+
+void Inventory::add_taints(Device& device) const {
+  for (const json::Value& taint : json::items_of(*device.spec, "taints"))
+    device.taints.push_back(&taint);
+  const kube::DeviceKey key{device.pool->driver, json::get_string(*device.slice, "pool", "name"),
+                            device.name};
+  for (const kube::ObjectPtr& rule : taint_rules_) {
+    const json::Value* taint = json::find(*rule, "spec", "taint");
+    if (taint != nullptr && key.is_selected_by(*rule)) device.taints.push_back(taint);
   }
 }
 

@@ -1,5 +1,6 @@
 #pragma once
-// Devices as ResourceSlices tell of them, ready to be asked often. Made anew when a slice changes.
+// Devices as ResourceSlices tell of them, ready to be asked often. Made anew when a slice or
+// a DeviceTaintRule changes.
 // What it gives lives as long as it does.
 
 #include <deque>
@@ -21,6 +22,7 @@ struct Device {
   const json::Value* spec = nullptr;   // one of a slice's devices
   const json::Value* slice = nullptr;  // its spec
   const Pool* pool = nullptr;
+  std::vector<const json::Value*> taints = {};  // its own, and those of DeviceTaintRules
 };
 
 /// The slices of one generation.
@@ -38,7 +40,8 @@ struct Pool {
 
 class Inventory {
  public:
-  explicit Inventory(const std::vector<kube::ObjectPtr>& slices);
+  explicit Inventory(const std::vector<kube::ObjectPtr>& slices,
+                     std::vector<kube::ObjectPtr> taint_rules = {});
   Inventory(const Inventory&) = delete;
   Inventory& operator=(const Inventory&) = delete;
 
@@ -46,6 +49,9 @@ class Inventory {
   std::vector<const Pool*> pools_of(const NodeInfo& node) const;
 
  private:
+  void add_taints(Device& device) const;
+
+  std::vector<kube::ObjectPtr> taint_rules_;
   std::map<std::string, Pool> pools_;
   std::map<std::string, std::vector<const Pool*>, std::less<>> local_;  // by node
   std::vector<const Pool*> shared_;

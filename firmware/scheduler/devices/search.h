@@ -16,6 +16,8 @@ inline constexpr kube::Resource resource_claims{"resource.k8s.io", "v1", "resour
                                                 "ResourceClaim"};
 inline constexpr kube::Resource device_classes{"resource.k8s.io", "v1", "deviceclasses",
                                                "DeviceClass", false};
+inline constexpr kube::Resource device_taint_rules{"resource.k8s.io", "v1", "devicetaintrules",
+                                                   "DeviceTaintRule", false};
 inline constexpr kube::Resource resource_slices{"resource.k8s.io", "v1", "resourceslices",
                                                 "ResourceSlice", false};
 

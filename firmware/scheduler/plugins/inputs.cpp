@@ -35,6 +35,9 @@ Around around_of(const Volumes& stores, const PodInfo& pod, NamespaceLabels name
   around.volumes = [stores, &pod](const NodeInfo& node) {
     return refuse_volumes(stores, pod, node);
   };
+  around.storage_utilization = [stores, &pod](const NodeInfo& node) {
+    return storage_utilization(stores, pod, node);
+  };
   around.data_locality = [stores, &pod](const NodeInfo& node) {
     return data_locality(stores, pod, node);
   };

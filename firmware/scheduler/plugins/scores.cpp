@@ -47,6 +47,14 @@ std::int64_t value_at(const std::vector<ScoringStrategy::Point>& shape, std::int
   return shape.back().score;
 }
 
+std::int64_t storage_fit(const std::vector<std::int64_t>& utilizations,
+                         const std::vector<ScoringStrategy::Point>& shape) {
+  if (utilizations.empty()) return 0;
+  std::int64_t total = 0;
+  for (const std::int64_t utilization : utilizations) total += value_at(shape, utilization);
+  return std::llround(static_cast<double>(total) / static_cast<double>(utilizations.size()));
+}
+
 std::int64_t resources_fit(const NodeInfo& node, const PodInfo& pod,
                            const ScoringStrategy& strategy) {
   using Type = ScoringStrategy::Type;
@@ -257,20 +265,23 @@ std::int64_t Scores::total(const Profile& profile) const {
          profile.weight(Plugin::node_resources_fit) * resources_fit +
          profile.weight(Plugin::balanced_allocation) * balanced_allocation +
          profile.weight(Plugin::image_locality) * image_locality +
-         profile.weight(Plugin::dynamic_resources) * dynamic_resources;
+         profile.weight(Plugin::dynamic_resources) * dynamic_resources +
+         profile.weight(Plugin::volume_binding) * volume_binding;
 }
 
 std::vector<Scores> score(const Nodes& nodes, const Feasible& feasible, const PodInfo& pod,
                           const Neighbours& neighbours, const Profile& profile,
-                          const DevicePreference& devices) {
+                          const DevicePreference& devices, const StorageUtilization& storage) {
   std::vector<Scores> all;
   for (const NodeInfo* node : feasible) {
-    all.push_back({.taint_toleration = unwelcome_taints(*node, pod),
-                   .node_affinity = preferred_weight(*node, pod, profile),
-                   .resources_fit = resources_fit(*node, pod, profile.strategy),
-                   .balanced_allocation = balanced_allocation(*node, pod, profile.balanced),
-                   .image_locality = image_locality(nodes, *node, pod),
-                   .dynamic_resources = devices ? devices(*node) : 0});
+    all.push_back(
+        {.taint_toleration = unwelcome_taints(*node, pod),
+         .node_affinity = preferred_weight(*node, pod, profile),
+         .resources_fit = resources_fit(*node, pod, profile.strategy),
+         .balanced_allocation = balanced_allocation(*node, pod, profile.balanced),
+         .image_locality = image_locality(nodes, *node, pod),
+         .dynamic_resources = devices ? devices(*node) : 0,
+         .volume_binding = storage ? storage_fit(storage(*node), profile.storage_shape) : 0});
   }
   normalize(all, &Scores::taint_toleration, true);
   normalize(all, &Scores::node_affinity, false);

@@ -18,6 +18,7 @@ struct Scores {
   std::int64_t balanced_allocation = 0;
   std::int64_t image_locality = 0;
   std::int64_t dynamic_resources = 0;
+  std::int64_t volume_binding = 0;
 
   std::int64_t total(const Profile& profile) const;
   friend bool operator==(const Scores&, const Scores&) = default;
@@ -25,11 +26,14 @@ struct Scores {
 
 /// How good the devices are that the pod gets on a node; the more the better.
 using DevicePreference = std::function<std::int64_t(const NodeInfo& node)>;
+/// storage_utilization() of volumes.h.
+using StorageUtilization = std::function<std::vector<std::int64_t>(const NodeInfo& node)>;
 
 /// In the order of `feasible`, which are some of `nodes`.
 std::vector<Scores> score(const Nodes& nodes, const std::vector<const NodeInfo*>& feasible,
                           const PodInfo& pod, const Neighbours& neighbours,
                           const Profile& profile = default_profile(),
-                          const DevicePreference& devices = {});
+                          const DevicePreference& devices = {},
+                          const StorageUtilization& storage = {});
 
 }  // namespace tripod::scheduler

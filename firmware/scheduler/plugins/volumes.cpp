@@ -4,6 +4,7 @@
 #include "firmware/kube/volumes/claim_hold.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/kube/volumes/storage_class.h"
+#include "platform/json/items.h"
 
 namespace tripod::scheduler {
 namespace {
@@ -152,20 +153,27 @@ bool can_provision(const json::Value& storage_class, const NodeInfo& node) {
   });
 }
 
-/// A driver that tells of its room must have enough for the claim within the node's reach.
-bool has_capacity(const Volumes& stores, const json::Value& storage_class, const json::Value& claim,
-                  const NodeInfo& node) {
+/// Its driver reports in CSIStorageCapacities how much room it has.
+bool tracks_capacity(const Volumes& stores, const json::Value& storage_class,
+                     const json::Value& claim) {
   const kube::ObjectPtr driver =
       stores.csi_drivers.get(json::get_string(storage_class, "provisioner"));
-  const json::Value* wanted = json::find(claim, "spec", "resources", "requests", "storage");
-  if (!wanted || !driver || !json::get_bool(*driver, "spec", "storageCapacity")) return true;
-  return std::ranges::any_of(stores.capacities.list(), [&](const kube::ObjectPtr& each) {
-    if (json::get_string(*each, "storageClassName") != kube::name_of(storage_class)) return false;
+  return driver && json::get_bool(*driver, "spec", "storageCapacity") &&
+         json::find(claim, "spec", "resources", "requests", "storage");
+}
+
+/// One within the node's reach that is large enough for the claim; null if there is none.
+kube::ObjectPtr find_capacity(const Volumes& stores, const json::Value& claim,
+                              const NodeInfo& node) {
+  for (const kube::ObjectPtr& each : stores.capacities.list()) {
+    if (json::get_string(*each, "storageClassName") != kube::storage_class_of(claim)) continue;
     const json::Value* largest = json::find(*each, "maximumVolumeSize");
-    if (size_of(largest ? largest : json::find(*each, "capacity")) < size_of(wanted)) return false;
+    if (size_of(largest ? largest : json::find(*each, "capacity")) < size_of_claim(claim)) continue;
     const auto nodes = kube::LabelSelector::from_object(json::find(*each, "nodeTopology"));
-    return nodes && nodes->matches_by([&node](std::string_view key) { return node.label(key); });
-  });
+    if (nodes && nodes->matches_by([&node](std::string_view key) { return node.label(key); }))
+      return each;
+  }
+  return nullptr;
 }
 
 /// Why VolumeBinding refuses the node; empty: it does not.
@@ -177,7 +185,8 @@ std::string_view refuse_binding(const Volumes& stores, const VolumeChoice& choic
   if (!chosen.empty()) return chosen == node.name ? "" : none;
   const kube::ObjectPtr storage_class = class_of(stores, *choice.claim);
   if (!storage_class || !can_provision(*storage_class, node)) return none;
-  return has_capacity(stores, *storage_class, *choice.claim, node)
+  return !tracks_capacity(stores, *storage_class, *choice.claim) ||
+                 find_capacity(stores, *choice.claim, node)
              ? ""
              : "node(s) did not have enough free storage";
 }
@@ -256,6 +265,22 @@ bool exceeds_limits(const Volumes& stores, const PodInfo& pod, const NodeInfo& n
   });
 }
 
+/// A driver of the pod's volumes that the node lacks, and that asks to keep pods away then.
+std::string missing_driver(const Volumes& stores, const PodInfo& pod, const NodeInfo& node) {
+  Attached needed;
+  add_attached(stores, pod, needed);
+  const kube::ObjectPtr csi_node = stores.csi_nodes.get(node.name);
+  const auto name_of = [](const json::Value& driver) { return json::get_string(driver, "name"); };
+  for (const auto& [name, handle] : needed) {
+    const kube::ObjectPtr driver = stores.csi_drivers.get(name);
+    if (!driver || !json::get_bool(*driver, "spec", "preventPodSchedulingIfMissing")) continue;
+    if (!csi_node ||
+        !std::ranges::contains(json::items_of(*csi_node, "spec", "drivers"), name, name_of))
+      return name;
+  }
+  return {};
+}
+
 }  // namespace
 
 std::string missing_claims(const Volumes& stores, const PodInfo& pod) {
@@ -321,6 +346,38 @@ int data_locality(const Volumes& stores, const PodInfo& pod, const NodeInfo& nod
   return locality;
 }
 
+std::vector<std::int64_t> storage_utilization(const Volumes& stores, const PodInfo& pod,
+                                              const NodeInfo& node) {
+  struct Use {
+    kube::Quantity requested;
+    kube::Quantity capacity;
+  };
+  const std::vector<VolumeChoice> choices = choose_volumes(stores, pod, node);
+  const bool binds_existing =
+      std::ranges::any_of(choices, [](const VolumeChoice& each) { return each.volume != nullptr; });
+  std::map<std::string_view, Use> by_class;
+  for (const auto& [claim, volume] : choices) {
+    const kube::ObjectPtr storage_class = binds_existing ? nullptr : class_of(stores, *claim);
+    const kube::ObjectPtr room = storage_class && tracks_capacity(stores, *storage_class, *claim)
+                                     ? find_capacity(stores, *claim, node)
+                                     : nullptr;
+    if (!volume && !room) continue;
+    Use& use = by_class[kube::storage_class_of(*claim)];
+    use.requested += size_of_claim(*claim);
+    if (volume) use.capacity += size_of_volume(*volume);
+    if (room) use.capacity = size_of(json::find(*room, "capacity"));
+  }
+  std::vector<std::int64_t> percents;
+  for (const auto& [name, use] : by_class) {
+    const double share =
+        use.requested < use.capacity && !use.requested.is_negative()
+            ? static_cast<double>(use.requested.value()) / static_cast<double>(use.capacity.value())
+            : 1;
+    percents.push_back(static_cast<std::int64_t>(100 * share));
+  }
+  return percents;
+}
+
 Refusal refuse_volumes(const Volumes& stores, const PodInfo& pod, const NodeInfo& node) {
   const auto asks = [&stores](Plugin plugin) { return stores.profile.may_refuse(plugin); };
   std::vector<Disk> used;
@@ -341,6 +398,9 @@ Refusal refuse_volumes(const Volumes& stores, const PodInfo& pod, const NodeInfo
             "already in-use by another pod",
             true};
   }
+  if (const std::string driver = missing_driver(stores, pod, node);
+      asks(Plugin::node_volume_limits) && !driver.empty())
+    return {Plugin::node_volume_limits, driver + " CSI driver is not installed on the node"};
   if (asks(Plugin::node_volume_limits) && exceeds_limits(stores, pod, node))
     return {Plugin::node_volume_limits, "node(s) exceed max volume count", true};
   if (asks(Plugin::volume_binding) && has_volume_unfit(stores, pod, node, reaches))

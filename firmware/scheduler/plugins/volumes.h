@@ -44,6 +44,10 @@ std::string missing_claims(const Volumes& stores, const PodInfo& pod);
 Refusal refuse_volumes(const Volumes& stores, const PodInfo& pod, const NodeInfo& node);
 /// Higher where fewer replicated volumes have to be copied, and then where fewer change roles.
 int data_locality(const Volumes& stores, const PodInfo& pod, const NodeInfo& node);
+/// For each class of the pod's unbound claims, the percentage that they would take of their volumes
+/// or, if all are to be provisioned, of the driver's capacity on that node.
+std::vector<std::int64_t> storage_utilization(const Volumes& stores, const PodInfo& pod,
+                                              const NodeInfo& node);
 
 /// A claim that is not bound yet, and the volume that it is to get; null: a new one.
 struct VolumeChoice {

@@ -9,12 +9,11 @@
 #include <format>
 #include <set>
 
-#include "platform/pki/x509/der.h"
+#include "platform/pki/x509/fields.h"
 
 namespace tripod::x509 {
 namespace {
 
-constexpr BytesView oid_ed25519 = "\x2b\x65\x70";
 constexpr BytesView oid_ed448 = "\x2b\x65\x71";
 constexpr BytesView oid_any_policy(MBEDTLS_OID_ANY_POLICY,
                                    MBEDTLS_OID_SIZE(MBEDTLS_OID_ANY_POLICY));
@@ -28,28 +27,6 @@ constexpr BytesView handled_extensions[] = {
 constexpr BytesView never_critical_extensions[] = {MBEDTLS_OID_SUBJECT_KEY_IDENTIFIER,
                                                    MBEDTLS_OID_AUTHORITY_KEY_IDENTIFIER,
                                                    MBEDTLS_OID_NS_CERT_TYPE};
-
-/// The contents of the fields of a TBSCertificate (RFC 5280, 4.1), as far as they can be found.
-struct Fields {
-  explicit Fields(BytesView encoded) {
-    der::Reader body = der::Reader(encoded).enter(der::sequence).enter(der::sequence);
-    body.take(der::constructed_field + 0);  // version
-    serial = body.take(der::integer).value_or("");
-    signature_algorithm = body.take(der::sequence).value_or("");
-    issuer = body.take(der::sequence).value_or("");
-    body.take(der::sequence);  // validity
-    subject = body.take(der::sequence).value_or("");
-    der::Reader key_info = body.enter(der::sequence);
-    key_algorithm = key_info.take(der::sequence).value_or("");
-    key = key_info.take(der::bit_string).value_or("");
-    der::Reader wrapper = body.enter(der::constructed_field + 3);
-    extensions = wrapper.take(der::sequence).value_or("");
-    is_complete = !serial.empty() && !key.empty() && body.empty() && wrapper.empty();
-  }
-
-  BytesView serial, signature_algorithm, issuer, subject, key_algorithm, key, extensions;
-  bool is_complete = false;
-};
 
 std::string parse_failure(BytesView encoded, int code) {
   if (encoded.empty()) return "is not valid PEM";

@@ -27,4 +27,14 @@ std::optional<BytesView> Reader::take(std::uint8_t tag) {
   return next().transform([](const Element& element) { return element.content; });
 }
 
+Bytes encode(std::uint8_t tag, BytesView content) {
+  constexpr std::size_t long_length = 0x80;
+  Bytes length;
+  for (std::size_t rest = content.size(); rest > 0 || length.empty(); rest >>= 8)
+    length.insert(length.begin(), static_cast<char>(rest));
+  if (content.size() >= long_length)
+    length.insert(length.begin(), static_cast<char>(long_length + length.size()));
+  return static_cast<char>(tag) + length + Bytes(content);
+}
+
 }  // namespace tripod::x509::der

@@ -1,5 +1,5 @@
 #pragma once
-// Reads DER (X.690), for the parts of certificates that mbedTLS does not expose. Pure.
+// Reads and writes DER (X.690), for what mbedTLS does not expose or support. Pure.
 
 #include <cstdint>
 #include <optional>
@@ -38,5 +38,8 @@ class Reader {
  private:
   BytesView rest_;
 };
+
+/// The element with this tag and content.
+Bytes encode(std::uint8_t tag, BytesView content);
 
 }  // namespace tripod::x509::der

@@ -1,7 +1,7 @@
 // What a kubelet may write, as Kubernetes' NodeRestriction has it: its own Node without taints and
 // foreign labels, its own Lease, CSINode, ResourceSlices and certificate requests, mirror pods on
-// itself that use nothing, the status and the tokens of its own pods, and the size of their claims.
-// Others pass.
+// itself that use nothing, the status, tokens and certificates of its own pods, and the size of
+// their claims. Others pass.
 
 #include <algorithm>
 #include <format>
@@ -315,6 +315,57 @@ kube::Outcome<> check_certificate_request(Write& write, Text node) {
   return write.refuse(std::format("can only create a node CSR with CN=system:node:{}", node));
 }
 
+// Certificates of pods
+
+/// The object that a PodCertificateRequest names in the fields `role`Name and `role`UID.
+kube::Outcome<const json::Value*> find_named(Write& write, const kube::GroupResource& resource,
+                                             Text role) {
+  const Text name = json::get_string(write.object, "spec", std::format("{}Name", role));
+  const Text uid = json::get_string(write.object, "spec", std::format("{}UID", role));
+  if (name.empty()) return write.refuse(std::format("spec.{}Name is missing", role));
+  const json::Value* found =
+      write.cluster.find(resource, resource == nodes ? Text() : write.name_space, name);
+  if (!found) return std::unexpected(kube::errors::not_found(resource, name));
+  if (kube::uid_of(*found) == uid || !write.cluster.is_confirmed(resource, *found)) return found;
+  return write.refuse(std::format("spec.{}UID is {}, but {} has the UID {}", role,
+                                  kube::go_quote(uid), kube::go_quote(name), kube::uid_of(*found)));
+}
+
+bool mounts_certificate_of(const json::Value& pod, Text signer) {
+  for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
+    for (const json::Value& source : json::items_of(volume, "projected", "sources"))
+      if (json::get_string(source, "podCertificate", "signerName") == signer) return true;
+  }
+  return false;
+}
+
+kube::Outcome<> check_pod_certificate_request(Write& write, Text node) {
+  const auto asked = [&write](Text key) { return json::get_string(write.object, "spec", key); };
+  if (asked("nodeName") != node)
+    return refuse(write, node, "can only request certificates with spec.nodeName set to itself");
+  TRY(find_named(write, nodes, "node"));
+  const json::Value& pod = *TRY(find_named(write, pods, "pod"));
+  if (!is_on(pod, node) && write.cluster.is_confirmed(pods, pod))
+    return refuse(write, node, "can only request certificates for pods that are bound to it");
+  if (is_mirror_pod(pod)) return refuse(write, node, "cannot request certificates for mirror pods");
+  if (asked("serviceAccountName") != json::get_string(pod, "spec", "serviceAccountName"))
+    return write.refuse("spec.serviceAccountName differs from that of the pod");
+  TRY(find_named(write, {"", "serviceaccounts"}, "serviceAccount"));
+  std::string signer(asked("signerName"));
+  if (mounts_certificate_of(pod, signer) || write.cluster.lacks()) return {};
+  std::ranges::replace(signer, '/', ':');
+  if (write.cluster.may_in(write.name_space, "request-serviceaccounts-podcertificate-signer",
+                           {pod_certificate_requests.group, signer}, asked("serviceAccountName")))
+    return {};
+  return write.refuse(
+      std::format("pod {} does not mount a podCertificate projected volume for signer {}",
+                  kube::go_quote(kube::key_of(pod)), kube::go_quote(asked("signerName"))));
+}
+
+kube::Outcome<> refuse_change(Write& write, Text node) {
+  return refuse(write, node, "can only create objects of this type");
+}
+
 using Check = kube::Outcome<> (*)(Write& write, Text node);
 
 /// A null check allows everything.
@@ -350,6 +401,9 @@ constexpr Restriction restrictions[] = {
      .stored = check_slice},
     {.resource = {"certificates.k8s.io", "certificatesigningrequests"},
      .create = check_certificate_request},
+    {.resource = pod_certificate_requests,
+     .create = check_pod_certificate_request,
+     .stored = refuse_change},
 };
 
 kube::Outcome<> run(Check Restriction::* which, Write& write) {

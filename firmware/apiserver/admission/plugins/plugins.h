@@ -76,6 +76,9 @@ kube::Outcome<> check_local_names(Write& write);
 kube::Outcome<> check_approver(Write& write);
 kube::Outcome<> check_signer(Write& write);
 kube::Outcome<> check_subject(Write& write);
+// ClusterTrustBundleAttest; PodCertificateSigning, which in Kubernetes is part of the validation
+kube::Outcome<> check_attester(Write& write);
+kube::Outcome<> check_pod_certificate_signer(Write& write);
 
 // ValidatingAdmissionPolicy
 kube::Outcome<> change_by_policies(Write& write);

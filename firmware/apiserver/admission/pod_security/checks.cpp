@@ -380,6 +380,8 @@ Finding sysctls(const Pod& pod) {
       {"net.ipv4.tcp_keepalive_probes", 29},
       {"net.ipv4.tcp_rmem", 32},
       {"net.ipv4.tcp_wmem", 32},
+      {"net.ipv4.tcp_slow_start_after_idle", 37},
+      {"net.ipv4.tcp_notsent_lowat", 37},
   };
   std::string found;
   const json::Array* set = json::get_array(pod.spec, "securityContext", "sysctls");

@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "firmware/kube/version.h"
 #include "platform/json/json.h"
 
 namespace tripod::apiserver::admission {
@@ -12,7 +13,7 @@ namespace tripod::apiserver::admission {
 enum class Level : std::uint8_t { privileged, baseline, restricted };
 
 /// The newest version of the standards that is known, as the N of v1.N.
-inline constexpr int newest_standards = 36;
+inline constexpr int newest_standards = kube::minor_version;
 
 struct Violations {
   std::string reasons;  // "host namespaces, hostPort"

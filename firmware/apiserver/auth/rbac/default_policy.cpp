@@ -88,7 +88,9 @@ create delete get patch update; storage.k8s.io; csinodes
 read; node.k8s.io; runtimeclasses
 get; resource.k8s.io; resourceclaims
 deletecollection; resource.k8s.io; resourceslices
+read; certificates.k8s.io; clustertrustbundles
 get; core; serviceaccounts
+create read; certificates.k8s.io; podcertificaterequests
 role system:node-problem-detector
 get; core; nodes
 patch; core; nodes/status
@@ -177,6 +179,10 @@ update; core; pods/finalizers
 read; resource.k8s.io; resourceslices
 create delete; resource.k8s.io; resourceclaims
 patch update; resource.k8s.io; resourceclaims/binding
+read; resource.k8s.io; devicetaintrules
+role system:cluster-trust-bundle-discovery
+read; certificates.k8s.io; clustertrustbundles
+bind system:cluster-trust-bundle-discovery system:cluster-trust-bundle-discovery group:system:serviceaccounts
 bind cluster-admin cluster-admin group:system:masters
 bind system:monitoring system:monitoring group:system:monitoring
 bind system:discovery system:discovery group:system:authenticated
@@ -274,6 +280,8 @@ read; resource.k8s.io; resourceclaims
 read; resource.k8s.io; resourceslices
 read; resource.k8s.io; deviceclasses
 create patch update; core events.k8s.io; events
+patch update; resource.k8s.io; devicetaintrules/status
+read; resource.k8s.io; devicetaintrules
 controller generic-garbage-collector
 delete patch read update; *; *
 create patch update; core events.k8s.io; events
@@ -372,6 +380,17 @@ approve; certificates.k8s.io; signers; kubernetes.io/kube-apiserver-client-kubel
 sign; certificates.k8s.io; signers; kubernetes.io/kube-apiserver-client kubernetes.io/kube-apiserver-client-kubelet kubernetes.io/kubelet-serving kubernetes.io/legacy-unknown
 create; authorization.k8s.io; subjectaccessreviews
 create patch update; core events.k8s.io; events
+controller podcertificaterequestcleaner
+delete read; certificates.k8s.io; podcertificaterequests
+controller kube-apiserver-serving-clustertrustbundle-publisher
+attest; certificates.k8s.io; signers; kubernetes.io/kube-apiserver-serving
+create delete list update watch; certificates.k8s.io; clustertrustbundles
+create patch update; core events.k8s.io; events
+controller storage-version-migrator-controller
+list patch; *; *
+get; apiextensions.k8s.io; customresourcedefinitions
+patch; apiextensions.k8s.io; customresourcedefinitions/status
+update; storagemigration.k8s.io; storageversionmigrations/status
 controller pvc-protection-controller
 read update; core; persistentvolumeclaims
 update; core; persistentvolumeclaims/status
@@ -448,6 +467,8 @@ create; apiextensions.k8s.io; customresourcedefinitions
 create; apps; controllerrevisions replicasets
 create; authentication.k8s.io authorization.k8s.io; subjectaccessreviews tokenreviews
 create; batch; jobs
+create; certificates.k8s.io; clustertrustbundles
+attest; certificates.k8s.io; signers; kubernetes.io/kube-apiserver-serving
 create; coordination.k8s.io; leases
 create; discovery.k8s.io; endpointslices
 create; events.k8s.io; events

@@ -1,5 +1,5 @@
 #pragma once
-// The roles and bindings that every cluster has from the start: those of Kubernetes 1.36, and what
+// The roles and bindings that every cluster has from the start: those of Kubernetes, and what
 // tripod's own parts and nodes that join by kubeadm need. A text table, read when a server starts.
 //
 //   role NAME [from:KEY] [to:KEY]    a ClusterRole; `from` and `to` are labels of aggregation

@@ -1,5 +1,5 @@
 #pragma once
-// Rows of what rules a cluster: limits and quotas, rights, certificates, networks, priorities,
+// Rows of what rules a cluster: limits and quotas, rights, networks, priorities,
 // devices. For rows.cpp.
 
 #include "firmware/apiserver/kinds/columns.h"
@@ -44,19 +44,6 @@ inline constexpr std::array role_binding{
            .priority = 1,
            .description = "Accounts that have it.",
            .make = printers::bound_accounts},
-};
-inline constexpr std::array signing_request{
-    columns::name,
-    columns::age,
-    Column{"SignerName", "string", "", 0, "Who is to sign.", "spec.signerName", Show::value,
-           "<none>"},
-    Column{"Requestor", "string", "", 0, "Who asks.", "spec.username"},
-    Column{"RequestedDuration", "string", "", 0, "For how long.", "spec.expirationSeconds",
-           Show::duration, "<none>"},
-    Column{.name = "Condition",
-           .type = "string",
-           .description = "Approved, denied, issued.",
-           .make = printers::signing_condition},
 };
 inline constexpr std::array ingress{
     columns::name,
@@ -155,20 +142,28 @@ inline constexpr std::array slice{
     Column{"Pool", "string", "", 0, "Pool that it is a part of.", "spec.pool.name"},
     columns::age,
 };
+inline constexpr std::array taint_rule{
+    columns::name,
+    Column{"Key", "string", "", 0, "The taint's key.", "spec.taint.key"},
+    Column{"Value", "string", "", 0, "The taint's value.", "spec.taint.value"},
+    Column{"Effect", "string", "", 0, "NoSchedule, NoExecute or None.", "spec.taint.effect"},
+    Column{"TimeAdded", "string", "", 0, "Time since the taint got its effect.",
+           "spec.taint.timeAdded", Show::since},
+    columns::age,
+};
 inline constexpr std::array named{columns::name, columns::age};
 
 }  // namespace cluster_columns
 
 inline constexpr std::array short_limits{std::string_view("limits")};
 inline constexpr std::array short_quotas{std::string_view("quota")};
-inline constexpr std::array short_requests{std::string_view("csr")};
 inline constexpr std::array short_ingresses{std::string_view("ing")};
 inline constexpr std::array short_policies{std::string_view("netpol")};
 inline constexpr std::array short_addresses{std::string_view("ip")};
 inline constexpr std::array short_priorities{std::string_view("pc")};
-inline constexpr std::array request_fields{SelectableField{"spec.signerName"}};
 inline constexpr std::array slice_fields{SelectableField{"spec.nodeName"},
-                                         SelectableField{"spec.driver"}};
+                                         SelectableField{"spec.driver"},
+                                         SelectableField{"spec.pool.name"}};
 
 inline constexpr std::array limits{
     Resource{.kind = {"", "v1", "LimitRange"},
@@ -186,22 +181,6 @@ inline constexpr std::array limits{
              .columns = cluster_columns::quota,
              .has_status = true,
              .returns_deleted = true},
-};
-
-inline constexpr std::array certificates{
-    Resource{.kind = {"certificates.k8s.io", "v1", "CertificateSigningRequest"},
-             .plural = "certificatesigningrequests",
-             .singular = "certificatesigningrequest",
-             .short_names = short_requests,
-             .namespaced = false,
-             .storage_prefix = "/registry/certificatesigningrequests/",
-             .columns = cluster_columns::signing_request,
-             .fields = request_fields,
-             .has_status = true,
-             .has_approval = true,
-             .prepare_create = kinds::create_signing_request,
-             .prepare_update = kinds::update_signing_request,
-             .prepare_status = kinds::update_signing_status},
 };
 
 inline constexpr std::array networking{
@@ -323,6 +302,19 @@ inline constexpr std::array resource{
              .columns = cluster_columns::named,
              .has_generation = true,
              .returns_deleted = true},
+    Resource{.kind = {"resource.k8s.io", "v1", "DeviceTaintRule"},
+             .plural = "devicetaintrules",
+             .singular = "devicetaintrule",
+             .namespaced = false,
+             .storage_prefix = "/registry/devicetaintrules/",
+             .columns = cluster_columns::taint_rule,
+             .has_status = true,
+             .has_generation = true,
+             .unconditional_update = false,
+             .returns_deleted = true,
+             .prepare_create = kinds::create_taint_rule,
+             .prepare_update = kinds::update_taint_rule,
+             .prepare_status = kinds::keep_metadata_in_status_update},
     Resource{.kind = {"resource.k8s.io", "v1", "ResourceClaim"},
              .plural = "resourceclaims",
              .singular = "resourceclaim",

@@ -47,6 +47,25 @@ inline constexpr std::array mutation_columns{
     columns::age,
 };
 
+inline constexpr std::array definition_columns{
+    columns::name,
+    Column{"Scope", "string", "", 0, "Cluster or Namespaced.", "spec.scope"},
+    Column{.name = "Versions",
+           .type = "string",
+           .description = "The versions that are served.",
+           .make = printers::served_versions},
+    columns::plain[1],
+    Column{"Group", "string", "", 1, "The API group.", "spec.group"},
+    Column{"Kind", "string", "", 1, "The kind of its objects.", "spec.names.kind"},
+    Column{"ShortNames", "string", "", 1, "Short names of the resource.", "spec.names.shortNames",
+           Show::list},
+    Column{.name = "Established",
+           .type = "boolean",
+           .priority = 1,
+           .description = "Whether the resource is served.",
+           .make = printers::is_established},
+};
+
 inline constexpr std::array admission{
     Resource{.kind = {"admissionregistration.k8s.io", "v1", "MutatingAdmissionPolicy"},
              .plural = "mutatingadmissionpolicies",
@@ -129,7 +148,7 @@ inline constexpr std::array extensions{
              .categories = in_extensions,
              .namespaced = false,
              .storage_prefix = "/registry/apiextensions.k8s.io/customresourcedefinitions/",
-             .columns = columns::plain,
+             .columns = definition_columns,
              .has_status = true,
              .has_generation = true,
              .unconditional_update = false,

@@ -124,7 +124,8 @@ inline constexpr std::array volumes{
              .has_status = true,
              .returns_deleted = true,
              .prepare_create = kinds::create_claim,
-             .prepare_update = kinds::update_claim},
+             .prepare_update = kinds::update_claim,
+             .minor_needed = kinds::minor_needed_by_claim},
     Resource{.kind = {"", "v1", "PersistentVolume"},
              .plural = "persistentvolumes",
              .singular = "persistentvolume",
@@ -147,7 +148,9 @@ inline constexpr std::array storage{
              .columns = storage_columns::csi_driver,
              .has_generation = true,
              .unconditional_update = false,
-             .returns_deleted = true},
+             .returns_deleted = true,
+             .prepare_create = kinds::create_csi_driver,
+             .prepare_update = kinds::update_csi_driver},
     Resource{.kind = {"storage.k8s.io", "v1", "CSINode"},
              .plural = "csinodes",
              .singular = "csinode",
@@ -195,10 +198,14 @@ inline constexpr std::array migration_columns{
            .type = "string",
            .description = "The resource whose objects are rewritten.",
            .make = printers::migrated_resource},
+    Column{.name = "Status",
+           .type = "string",
+           .description = "Running, Succeeded, Failed or Unknown.",
+           .make = printers::migration_status},
 };
 
-/// Served only when runtime-config asks for it.
-inline constexpr Resource migration{
+/// The stored version, which release 0.4.0 can read. It is served only if runtime-config asks.
+inline constexpr Resource beta_migration{
     .kind = {"storagemigration.k8s.io", "v1beta1", "StorageVersionMigration"},
     .plural = "storageversionmigrations",
     .singular = "storageversionmigration",
@@ -208,5 +215,14 @@ inline constexpr Resource migration{
     .has_status = true,
     .has_generation = true,
     .unconditional_update = false};
+
+inline constexpr std::array migrations{[] {
+  Resource row = beta_migration;
+  row.kind.version = "v1";
+  row.stored_as = &beta_migration;
+  row.from_storage = kinds::set_served_version;
+  row.to_storage = kinds::set_stored_version;
+  return row;
+}()};
 
 }  // namespace tripod::apiserver::rows

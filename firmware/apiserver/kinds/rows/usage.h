@@ -34,18 +34,24 @@ inline constexpr std::array pod{
 
 }  // namespace usage_columns
 
-inline constexpr std::array usage{
-    Resource{.kind = {"metrics.k8s.io", "v1beta1", "NodeMetrics"},
-             .plural = "nodes",
-             .singular = "nodemetrics",
-             .namespaced = false,
-             .columns = usage_columns::node,
-             .shows_components = true},
-    Resource{.kind = {"metrics.k8s.io", "v1beta1", "PodMetrics"},
-             .plural = "pods",
-             .singular = "podmetrics",
-             .columns = usage_columns::pod,
-             .shows_components = true},
-};
+constexpr Resource node_metrics(std::string_view version) {
+  return {.kind = {"metrics.k8s.io", version, "NodeMetrics"},
+          .plural = "nodes",
+          .singular = "nodemetrics",
+          .namespaced = false,
+          .columns = usage_columns::node,
+          .shows_components = true};
+}
+
+constexpr Resource pod_metrics(std::string_view version) {
+  return {.kind = {"metrics.k8s.io", version, "PodMetrics"},
+          .plural = "pods",
+          .singular = "podmetrics",
+          .columns = usage_columns::pod,
+          .shows_components = true};
+}
+
+inline constexpr std::array usage{node_metrics("v1"), pod_metrics("v1"), node_metrics("v1beta1"),
+                                  pod_metrics("v1beta1")};
 
 }  // namespace tripod::apiserver::rows

@@ -136,6 +136,9 @@ inline constexpr std::array short_stateful_sets{std::string_view("sts")};
 inline constexpr std::array short_cron_jobs{std::string_view("cj")};
 inline constexpr std::array short_autoscalers{std::string_view("hpa")};
 inline constexpr std::array short_budgets{std::string_view("pdb")};
+/// That version has a part of the spec in annotations.
+inline constexpr std::array autoscaler_v1_content{std::string_view("spec"),
+                                                  std::string_view("metadata.annotations")};
 inline constexpr std::array job_fields{
     SelectableField{"status.successful", SelectableField::Type::number, "status.succeeded"}};
 
@@ -174,7 +177,9 @@ inline constexpr std::array apps{
              .columns = workload_columns::stateful_set,
              .has_status = true,
              .has_scale = true,
-             .has_generation = true},
+             .has_generation = true,
+             .prepare_create = kinds::create_stateful_set,
+             .prepare_update = kinds::update_stateful_set},
 };
 
 inline constexpr std::array batch{
@@ -207,7 +212,9 @@ inline constexpr Resource autoscaler{.kind = {"autoscaling", "v2", "HorizontalPo
                                      .categories = all_category,
                                      .storage_prefix = "/registry/horizontalpodautoscalers/",
                                      .columns = workload_columns::autoscaler,
-                                     .has_status = true};
+                                     .has_status = true,
+                                     .has_generation = true,
+                                     .minor_needed = kinds::minor_needed_by_autoscaler};
 inline constexpr std::array autoscaling{
     autoscaler,
     Resource{.kind = {"autoscaling", "v1", "HorizontalPodAutoscaler"},
@@ -219,6 +226,9 @@ inline constexpr std::array autoscaling{
              .stored_as = &autoscaler,
              .columns = workload_columns::autoscaler,
              .has_status = true,
+             .has_generation = true,
+             .content = autoscaler_v1_content,
+             .minor_needed = kinds::minor_needed_by_autoscaler,
              .from_storage = kinds::autoscaler_to_v1,
              .to_storage = kinds::autoscaler_from_v1},
 };

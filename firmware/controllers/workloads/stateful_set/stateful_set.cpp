@@ -128,6 +128,7 @@ bool empty_rest(Plan& plan) {
 }
 
 /// Pods of other revisions go, the last one first, while no more than maxUnavailable are away.
+/// Those that are unavailable anyway go at once.
 void roll(Plan& plan) {
   const json::Value* rolling = json::find(plan.owner, "spec", "updateStrategy", "rollingUpdate");
   if (json::get_string(plan.owner, "spec", "updateStrategy", "type") == "OnDelete") return;
@@ -136,16 +137,18 @@ void roll(Plan& plan) {
   std::int64_t budget = std::max<std::int64_t>(
       1, scaled(rolling ? json::find(*rolling, "maxUnavailable") : nullptr, replicas, false)
              .value_or(1));
-  for (auto each = plan.pods.rbegin(); each != plan.pods.rend() && budget > 0; ++each) {
+  const auto is_away = [&plan](const json::Value& pod) {
+    return kube::is_deleting(pod) || !plan.is_available(pod);
+  };
+  for (const auto& [ordinal, pod] : plan.pods) budget -= plan.wants(ordinal) && is_away(*pod);
+  for (auto each = plan.pods.rbegin(); each != plan.pods.rend(); ++each) {
     if (!plan.wants(each->first)) continue;
     if (each->first < plan.start() + partition || plan.budget.is_spent()) return;
     const json::Value& pod = *each->second;
-    if (revision_of_pod(pod) != plan.updated && !kube::is_deleting(pod)) {
-      delete_at(plan, pod);
-      --budget;
-    } else if (kube::is_deleting(pod) || !plan.is_available(pod)) {
-      --budget;
-    }
+    if (revision_of_pod(pod) == plan.updated || kube::is_deleting(pod)) continue;
+    if (!is_away(pod) && budget <= 0) continue;
+    budget -= !is_away(pod);
+    delete_at(plan, pod);
   }
 }
 
@@ -160,8 +163,7 @@ void decide_status(Plan& plan) {
   }
   const std::int64_t replicas = std::ssize(plan.pods);
   std::string_view current_name = plan.current;
-  const bool rolls = json::get_string(plan.owner, "spec", "updateStrategy", "type") != "OnDelete";
-  if (rolls && updated == replicas && ready == replicas) {
+  if (updated == replicas && ready == replicas) {
     current = updated;
     current_name = plan.updated;
   }

@@ -6,6 +6,7 @@
 #include "firmware/kube/names.h"
 #include "firmware/kube/validation/rules.h"
 #include "firmware/kube/values/quantity.h"
+#include "platform/json/items.h"
 
 namespace tripod::kube::validation {
 
@@ -89,6 +90,15 @@ void check_autoscaler(const Scope& autoscaler) {
     if (most < json::get_int(spec.value, "minReplicas").value_or(0)) {
       spec.add(invalid(spec.path.child("maxReplicas"), most,
                        "must be greater than or equal to `minReplicas`"));
+    }
+    const auto works_without_pods = [](const json::Value& metric) {
+      return json::find(metric, "object") != nullptr || json::find(metric, "external") != nullptr;
+    };
+    if (json::get_int(spec.value, "minReplicas") == 0 &&
+        std::ranges::none_of(json::items_of(spec.value, "metrics"), works_without_pods)) {
+      spec.add(forbidden(spec.path.child("metrics"),
+                         "must specify at least one Object or External metric to support scaling "
+                         "to zero replicas"));
     }
     spec.with("scaleTargetRef", [](const Scope& target) {
       const std::string_view version = target.text("apiVersion");

@@ -1,4 +1,4 @@
-// Priority classes, runtime classes, certificate requests, flow schemas, priority levels and
+// Priority classes, runtime classes, flow schemas, priority levels and
 // storage version migrations: what their tables of ../../schema cannot say.
 
 #include <algorithm>
@@ -8,8 +8,6 @@
 #include "firmware/kube/validation/parts.h"
 #include "firmware/kube/validation/pods/pods.h"
 #include "firmware/kube/validation/rules.h"
-#include "platform/base/encoding/base64.h"
-#include "platform/json/items.h"
 
 namespace tripod::kube::validation {
 
@@ -69,86 +67,6 @@ void check_runtime_class(const Scope& object) {
     });
   });
   object.with("scheduling", check_scheduling);
-}
-
-void check_signer(const Scope& spec) {
-  const FieldPath path = spec.path.child("signerName");
-  if (!spec.require("signerName")) return;
-  const std::string_view name = spec.text("signerName");
-  if (name == "kubernetes.io/legacy-unknown") {
-    spec.add(invalid(path, name, "the legacy signerName is not allowed via this API version"));
-    return;
-  }
-  const std::size_t slash = name.find('/');
-  if (slash == name.npos || name.find('/', slash + 1) != name.npos) {
-    spec.add(invalid(path, name,
-                     "must be a fully qualified domain and path of the form "
-                     "'example.com/signer-name'"));
-    return;
-  }
-  const std::string_view domain = name.substr(0, slash);
-  for (std::string_view part : {domain, name.substr(slash + 1)}) {
-    for (const std::string& complaint : check_dns1123_subdomain(part))
-      spec.add(invalid(path, part, complaint));
-  }
-  if (!domain.contains('.')) {
-    spec.add(
-        invalid(path, domain, "should be a domain with at least two segments separated by dots"));
-  }
-}
-
-void check_certificate_request(const Scope& request) {
-  request.with("spec", [](const Scope& spec) {
-    const auto pem = from_base64(spec.text("request"));
-    if (!pem || !pem->contains("-----BEGIN CERTIFICATE REQUEST-----")) {
-      spec.add(invalid(spec.path.child("request"), spec.text("request"),
-                       "PEM block type must be CERTIFICATE REQUEST"));
-    }
-    check_signer(spec);
-  });
-}
-
-constexpr std::string_view final_conditions[] = {"Approved", "Denied", "Failed"};
-
-std::ptrdiff_t count_conditions(const json::Value& request, std::string_view type) {
-  return std::ranges::count_if(
-      json::items_of(request, "status", "conditions"),
-      [type](const json::Value& condition) { return json::get_string(condition, "type") == type; });
-}
-
-void check_final_conditions(const Scope& request) {
-  request.with("status", [](const Scope& status) {
-    std::string_view decision;
-    status.each("conditions", [&](const Scope& condition, std::size_t) {
-      const std::string_view type = condition.text("type");
-      if (!std::ranges::contains(final_conditions, type)) return;
-      if (const auto value = condition.text("status"); !value.empty() && value != "True")
-        condition.add(not_supported(condition.path.child("status"), value, {"True"}));
-      if (type == "Failed") return;
-      if (decision.empty()) decision = type;
-      if (decision == type) return;
-      status.add(invalid(status.path.child("conditions"), type,
-                         "Approved and Denied conditions are mutually exclusive"));
-    });
-  });
-}
-
-void check_conditions_update(const Scope& request, const json::Value& old) {
-  check_what_is_new(request, &old, check_final_conditions);
-  for (const std::string_view type : final_conditions) {
-    if (count_conditions(request.value, type) >= count_conditions(old, type)) continue;
-    request.add(forbidden("status.conditions",
-                          std::format("updates may not remove a condition of type \"{}\"", type)));
-  }
-}
-
-void check_certificate_request_update(const Scope& request, const json::Value& old) {
-  check_conditions_update(request, old);
-  const json::Value* before = json::find(old, "spec");
-  request.with("spec", [before](const Scope& spec) {
-    if (before && !json::equal_semantic(&spec.value, before))
-      spec.add(invalid(spec.path, spec.value, immutable_wording));
-  });
 }
 
 void check_verbs(const Scope& rule) {
@@ -293,8 +211,6 @@ constexpr KindRules rules[] = {
     {"scheduling.k8s.io", "PriorityClass", check_dns1123_subdomain, check_priority_class,
      check_priority_class_update},
     {"node.k8s.io", "RuntimeClass", check_dns1123_subdomain, check_runtime_class, nullptr},
-    {"certificates.k8s.io", "CertificateSigningRequest", check_path_segment,
-     check_certificate_request, check_certificate_request_update},
     {"flowcontrol.apiserver.k8s.io", "FlowSchema", check_dns1123_subdomain, check_flow_schema,
      nullptr},
     {"flowcontrol.apiserver.k8s.io", "PriorityLevelConfiguration", check_dns1123_subdomain,
@@ -304,20 +220,6 @@ constexpr KindRules rules[] = {
 };
 
 }  // namespace
-
-void check_certificate_status(const Scope& request, const json::Value& old) {
-  check_conditions_update(request, old);
-  for (const std::string_view type : {"Approved", "Denied"}) {
-    if (count_conditions(request.value, type) <= count_conditions(old, type)) continue;
-    request.add(forbidden("status.conditions",
-                          std::format("updates may not add a condition of type \"{}\"", type)));
-  }
-  const std::string_view issued = json::get_string(old, "status", "certificate");
-  if (!issued.empty() && json::get_string(request.value, "status", "certificate") != issued) {
-    request.add(
-        forbidden("status.certificate", "updates may not modify existing certificate content"));
-  }
-}
 
 std::span<const KindRules> cluster_rules() {
   return rules;

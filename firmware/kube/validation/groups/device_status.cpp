@@ -13,19 +13,6 @@ namespace {
 
 constexpr std::size_t device_data_bytes_max = 10 * 1024;
 
-void check_device_conditions(const Scope& device) {
-  std::set<std::string_view> types;
-  device.each("conditions", [&types](const Scope& condition, std::size_t) {
-    const std::string_view type = condition.text("type");
-    if (!types.insert(type).second) condition.add(duplicate(condition.path.child("type"), type));
-    condition.check("type", check_qualified_name(type));
-    if (condition.require("status")) condition.one_of("status", {"False", "True", "Unknown"});
-    condition.non_negative("observedGeneration");
-    condition.require("lastTransitionTime");
-    condition.require("reason");
-  });
-}
-
 void check_device_network(const Scope& network) {
   std::set<std::string_view> seen;
   network.each("ips", [&seen](const Scope& ip, std::size_t) {
@@ -77,7 +64,7 @@ void check_device_statuses(const Scope& claim) {
       if (!allocated.contains(key))
         device.add(invalid(device.path, name, "must be an allocated device in the claim"));
       if (!seen.insert(key).second) device.add(duplicate(device.path, name));
-      check_device_conditions(device);
+      check_conditions(device);
       device.with("networkData", check_device_network);
       if (!device.has("data")) return;
       const json::Value& data = *device.find("data");

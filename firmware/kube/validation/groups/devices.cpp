@@ -6,6 +6,7 @@
 #include <set>
 
 #include "firmware/kube/validation/scheduling.h"
+#include "platform/base/text.h"
 
 namespace tripod::kube::validation {
 
@@ -140,7 +141,21 @@ void check_slice(const Scope& object) {
   });
 }
 
+void check_taint_rule(const Scope& rule) {
+  rule.with("spec", [](const Scope& spec) {
+    spec.with("taint", [](const Scope& taint) {
+      taint.check("value", check_label_value(taint.text("value")));
+    });
+    spec.with("deviceSelector", [](const Scope& selector) {
+      if (!selector.has("pool") || !selector.require("pool")) return;
+      for (const std::string_view part : split(selector.text("pool"), '/'))
+        selector.check("pool", check_dns1123_subdomain(part));
+    });
+  });
+}
+
 constexpr KindRules rules[] = {
+    {group, "DeviceTaintRule", check_dns1123_subdomain, check_taint_rule, nullptr},
     {group, "DeviceClass", check_dns1123_subdomain, nullptr, check_class_update, check_new_class},
     {group, "ResourceClaim", check_dns1123_subdomain, nullptr, nullptr, check_new_claim},
     {group, "ResourceClaimTemplate", check_dns1123_subdomain, nullptr, nullptr, check_new_template},

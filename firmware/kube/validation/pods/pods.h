@@ -17,6 +17,9 @@ using Volumes = Named;
 Volumes check_volumes(const Scope& spec);
 /// What `volume` has under `kind`; persistent volumes have most of these sources, too.
 void check_source_of_kind(const Scope& volume, std::string_view kind);
+/// All but the paths of their files.
+void check_trust_bundle_projection(const Scope& source);
+void check_pod_certificate_projection(const Scope& source);
 void check_containers(const Scope& spec, const Volumes& volumes);
 /// Its mounts and its block devices.
 void check_mounts(const Scope& container, const Volumes& volumes);

@@ -50,11 +50,15 @@ void check_mode(const Scope& scope, std::string_view key) {
 }
 
 /// A file that the kubelet writes into the volume. Names that begin with ".." are its own.
-void check_file(const Scope& file) {
-  if (file.require("path")) check_descending(file, "path");
-  const std::string_view path = file.text("path");
+void check_file_path(const Scope& owner, std::string_view key) {
+  if (owner.require(key)) check_descending(owner, key);
+  const std::string_view path = owner.text(key);
   if (path.starts_with("..") && !path.starts_with("../"))
-    file.check("path", {"must not start with '..'"});
+    owner.check(key, {"must not start with '..'"});
+}
+
+void check_file(const Scope& file) {
+  check_file_path(file, "path");
   check_mode(file, "mode");
 }
 
@@ -114,7 +118,28 @@ void check_projected(const Scope& projected) {
       });
     }
     source.with("serviceAccountToken", [&](const Scope& token) { check_token(projected, token); });
-    source.with("clusterTrustBundle", check_file);
+    const auto check_own_file = [&](const Scope& owner, std::string_view key) {
+      check_file_path(owner, key);
+      if (!paths.insert(owner.text(key)).second)
+        owner.add(invalid(projected.path, owner.text(key), "conflicting duplicate paths"));
+    };
+    source.with("clusterTrustBundle", [&](const Scope& bundle) {
+      check_trust_bundle_projection(bundle);
+      check_own_file(bundle, "path");
+    });
+    source.with("podCertificate", [&](const Scope& certificate) {
+      check_pod_certificate_projection(certificate);
+      bool has_file = false;
+      for (const std::string_view key :
+           {"credentialBundlePath", "keyPath", "certificateChainPath"}) {
+        has_file |= certificate.has(key);
+        if (certificate.has(key)) check_own_file(certificate, key);
+      }
+      if (has_file) return;
+      certificate.add(required(
+          certificate.path,
+          "specify at least one of credentialBundlePath, keyPath, and certificateChainPath"));
+    });
   });
 }
 
