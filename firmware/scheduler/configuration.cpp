@@ -261,10 +261,10 @@ std::vector<std::string> texts_of(const json::Value& owner, std::string_view key
   return texts;
 }
 
-std::vector<ScoringStrategy::Point> read_shape(const json::Array& points) {
+std::vector<ScoringStrategy::Point> read_shape(const json::Array& listed) {
   constexpr std::int64_t to_hundred = 10;  // scores of the file end at 10
   std::vector<ScoringStrategy::Point> shape;
-  for (const json::Value& point : points) {
+  for (const json::Value& point : listed) {
     shape.push_back({json::get_int(point, "utilization").value_or(0),
                      json::get_int(point, "score").value_or(0) * to_hundred});
   }

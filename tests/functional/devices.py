@@ -111,3 +111,33 @@ def test_wrong_ones_are_refused(t):
         wrong = thing("DeviceClass", "wrong", {"selectors": [{"cel": {"expression": expression}}]})
         refused = t.kubectl("create", "-f", "-", stdin=json.dumps(wrong), check=False)
         assert refused.code != 0 and why in refused.err, refused
+
+
+def test_a_taint_rule_keeps_pods_off_a_device_and_evicts_them(t):
+    namespace, api = t.namespace(), t.api()
+    first, second = publish(t)
+    rules = "/apis/resource.k8s.io/v1/devicetaintrules"
+
+    def rule(name, effect, **selector):
+        api.must("POST", rules, thing("DeviceTaintRule", name, {"deviceSelector": selector, "taint": {"key": "hot", "effect": effect}}))
+        t.cleanups.callback(api.request, "DELETE", f"{rules}/{name}")
+
+    def condition(name):
+        return api.must("GET", f"{rules}/{name}").get("status", {}).get("conditions", [{}])[0]
+    rule("first", "NoSchedule", driver=DRIVER, pool=first)
+    rule("other-driver", "NoExecute", driver="other.example.com")
+    rule("other-device", "NoExecute", device="gpu-1")
+    apply(t, template("any"), pod("a", resourceClaimTemplateName="any"), namespace=namespace)
+    t.eventually("it gets the card without a taint", lambda: node_of(t, namespace, "a") == second)
+    apply(t, pod("b", resourceClaimTemplateName="any"), namespace=namespace)
+    t.eventually("the next one waits", lambda: "cannot allocate all claims" in t.kubectl("describe", "pod", "b", "-n", namespace).out)
+    api.must("DELETE", f"{rules}/first")
+    t.eventually("it runs once the rule is gone", lambda: node_of(t, namespace, "b") == first)
+    rule("second", "None", pool=second, device="gpu-0")
+    t.eventually("a rule without an effect tells what it would do", lambda: "1 pod would be evicted" in condition("second").get("message", ""))
+    assert node_of(t, namespace, "a") == second
+    api.must("PATCH", f"{rules}/second", {"spec": {"taint": {"effect": "NoExecute"}}})
+    t.eventually("the pod on that card goes", lambda: t.kubectl("get", "pods", "-n", namespace, "-o", "name").out.split() == ["pod/b"])
+    t.eventually("the rule reports it", lambda: condition("second")["reason"] == "Completed")
+    assert (condition("second")["status"], condition("second")["observedGeneration"]) == ("False", 2), condition("second")
+    t.kubectl("delete", "pod", "b", "-n", namespace)

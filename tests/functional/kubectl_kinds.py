@@ -9,6 +9,7 @@ import json
 import re
 
 from harness import run
+from pod_signer import key_request
 
 VARIANTS = ["kubectl-1.32", "kubectl-sid"]
 
@@ -69,6 +70,19 @@ KINDS = {
         "certificates.k8s.io/v1", "CertificateSigningRequest", False,
         {"spec": {"signerName": "example.com/story", "usages": ["client auth"]}},
         "NAME AGE SIGNERNAME REQUESTOR REQUESTEDDURATION CONDITION"),
+    "clustertrustbundles.certificates.k8s.io": ("certificates.k8s.io/v1", "ClusterTrustBundle", False, {"spec": {}}, "NAME SIGNERNAME"),
+    "podcertificaterequests.certificates.k8s.io": (
+        "certificates.k8s.io/v1", "PodCertificateRequest", True,
+        {"spec": {"signerName": "example.com/story", "podName": "story", "podUID": "1", "serviceAccountName": "default",
+                  "serviceAccountUID": "2", "nodeName": "story", "nodeUID": "3"}},
+        "NAME PODNAME SERVICEACCOUNTNAME NODENAME SIGNERNAME STATE UNVERIFIEDUSERANNOTATIONS"),
+    "storageversionmigrations.storagemigration.k8s.io": (
+        "storagemigration.k8s.io/v1", "StorageVersionMigration", False,
+        {"spec": {"resource": {"group": "example.com", "resource": "nothings"}}}, "NAME RESOURCE STATUS"),
+    "devicetaintrules.resource.k8s.io": (
+        "resource.k8s.io/v1", "DeviceTaintRule", False,
+        {"spec": {"deviceSelector": {"driver": "nothing.example.com"}, "taint": {"key": "hot", "effect": "NoSchedule"}}},
+        "NAME KEY VALUE EFFECT TIMEADDED AGE"),
     "leases.coordination.k8s.io": ("coordination.k8s.io/v1", "Lease", True, {"spec": {"holderIdentity": "me"}},
                                    "NAME HOLDER AGE"),
     "endpointslices.discovery.k8s.io": (
@@ -92,7 +106,7 @@ KINDS = {
         "apiextensions.k8s.io/v1", "CustomResourceDefinition", False,
         {"spec": {"group": "example.com", "scope": "Namespaced", "names": {"plural": "stories", "kind": "Story"},
                   "versions": [{"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}]}},
-        "NAME CREATED AT"),
+        "NAME SCOPE VERSIONS CREATED AT GROUP KIND SHORTNAMES ESTABLISHED"),
     "mutatingadmissionpolicies.admissionregistration.k8s.io": (
         "admissionregistration.k8s.io/v1", "MutatingAdmissionPolicy", False,
         {"spec": {"reinvocationPolicy": "Never", "mutations": [
@@ -204,6 +218,11 @@ def manifests(namespace):
                 **json.loads(json.dumps(fields))}
         if kind == "CertificateSigningRequest":
             item["spec"]["request"] = signing_request("story")
+        if kind == "ClusterTrustBundle":
+            item["spec"]["trustBundle"] = run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "/dev/null", "-subj", "/CN=story",
+                                               "-addext", "basicConstraints=critical,CA:true", "-config", "/dev/null"]).out
+        if kind == "PodCertificateRequest":
+            item["spec"]["stubPKCS10Request"] = key_request()
         if kind == "Namespace":
             item["metadata"]["name"] += "-other"
         if namespaced:

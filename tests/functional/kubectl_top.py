@@ -70,6 +70,20 @@ def test_nodes(t):
     assert [line[0] for line in top(t, "nodes", "-l", f"kubernetes.io/hostname={busy}", "--no-headers")] == [busy]
 
 
+def test_both_versions_have_the_same_figures(t):
+    name_space, api = t.namespace(), t.api(1)
+    deploy(t, name_space, "web")
+
+    def same(path):
+        old, new = (api.must("GET", f"/apis/metrics.k8s.io/{version}/{path}") for version in ("v1beta1", "v1"))
+        assert (old["apiVersion"], new["apiVersion"]) == ("metrics.k8s.io/v1beta1", "metrics.k8s.io/v1")
+        figures = [[{key: each.get(key) for key in ("timestamp", "window", "usage", "containers")} for each in side["items"]] for side in (old, new)]
+        return figures[0] == figures[1] and figures[1]
+    pod, = t.eventually("pods are the same", lambda: same(f"namespaces/{name_space}/pods"), 60)
+    assert [(each["name"], each["usage"]["memory"]) for each in pod["containers"]] in ([("main", "64Mi")], [("main", "65536Ki")]), pod
+    assert all(node["usage"]["memory"] and node["window"] for node in t.eventually("nodes are the same", lambda: same("nodes"), 60))
+
+
 def test_who_may_view_pods_sees_what_they_use(t):
     name_space = t.namespace()
     eve = as_user(t, "eve")

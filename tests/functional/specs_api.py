@@ -21,6 +21,7 @@ STATUSES = {
     "cronjobs": {"lastScheduleTime": "2026-01-01T00:00:00Z"},
     "ingresses": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}},
     "persistentvolumes": {"reason": "Story", "message": "told"},
+    "podcertificaterequests": {"conditions": [TOLD | {"type": "Denied"}]},
     "resourceclaims": {"allocation": {"devices": {"results": [
         {"request": "one", "driver": "example.com", "pool": "one", "device": "one"}]}}},
     "resourcequotas": {"hard": {"pods": "7"}},
@@ -142,7 +143,7 @@ class Life:
     def told(self, live):
         """Its status with something new in it."""
         known = live.get("status", {})
-        return known | STATUSES.get(self.plural, {"conditions": [*known.get("conditions", []), TOLD]})
+        return known | STATUSES.get(self.plural, {"conditions": [*(each for each in known.get("conditions", []) if each["type"] != TOLD["type"]), TOLD]})
 
     def is_told(self, live):
         known = live.get("status", {})

@@ -1,4 +1,4 @@
-"""Conformance specs of Kubernetes 1.36 that ask more of the API server and the controllers than specs_api.py shows."""
+"""Conformance specs of Kubernetes 1.36 and 1.37 that ask more of the API server and the controllers than specs_api.py shows."""
 
 from specs_api import DEPLOYMENT, TOLD, everything, root_of
 
@@ -15,6 +15,7 @@ def scaled(replicas):
 CHANGES = {
     "configmaps": [{"data": {"a": value}} for value in ("patched", "replaced")],
     "deviceclasses": [{"spec": {"selectors": [{"cel": {"expression": text}}]}} for text in ("false", "2 < 1")],
+    "devicetaintrules": [{"spec": {"taint": {"value": value}}} for value in ("patched", "replaced")],
     "events": [{"message": "patched"}, {"series": {"count": 7, "lastObservedTime": "2026-01-01T00:00:00.000000Z"}}],
     "jobs/status": [{"metadata": {"annotations": {"told": value}}} for value in ("patched", "replaced")],
     "limitranges": [{"spec": {"limits": [{"type": "Container", "max": {"cpu": cpu}}]}} for cpu in ("3", "4")],
@@ -27,6 +28,7 @@ CHANGES = {
     "resourceslices": [{"spec": {"devices": [{"name": name}]}} for name in ("first", "second")],
     "serviceaccounts": [{"automountServiceAccountToken": mounts} for mounts in (False, True)],
     "statefulsets": [scaled(2), scaled(3)],
+    "storageversionmigrations/status": [{"status": {"conditions": [TOLD | {"type": name}]}} for name in ("Patched", "Replaced")],
     "volumeattachments/status": [{"status": {"attached": attached}} for attached in (True, False)],
 }
 FIRST_STATUSES = {"namespaces": {"phase": "Active"}, "persistentvolumeclaims": {"phase": "Pending"}, "volumeattachments": {"attached": False}}

@@ -1,4 +1,4 @@
-"""StorageVersionMigrations: off unless asked for; then etcd holds every object in the new version or under the new key, also
+"""StorageVersionMigrations: afterwards etcd holds every object in the new version or under the new key, also
 when the board with the controllers is killed halfway."""
 
 import base64
@@ -10,7 +10,7 @@ from harness import run
 
 OVERRIDES = SHORT_LEASES
 GROUP = "storagemigration.k8s.io"
-MIGRATIONS = f"/apis/{GROUP}/v1beta1/storageversionmigrations"
+MIGRATIONS, BETA_MIGRATIONS = (f"/apis/{GROUP}/{version}/storageversionmigrations" for version in ("v1", "v1beta1"))
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 WIDGETS = 250  # three pages
 SECRETS = 3
@@ -31,7 +31,7 @@ def stored(t, prefix, boards=None):
 
 
 def migration(name, **resource):
-    return {"apiVersion": f"{GROUP}/v1beta1", "kind": "StorageVersionMigration", "metadata": {"name": name},
+    return {"apiVersion": f"{GROUP}/v1", "kind": "StorageVersionMigration", "metadata": {"name": name},
             "spec": {"resource": resource}}
 
 
@@ -49,9 +49,9 @@ def versions(*names, storage):
     return [{"name": name, "served": True, "storage": name == storage, "schema": schema} for name in names]
 
 
-def test_it_is_off_until_the_setting_turns_it_on(t):
-    assert GROUP not in t.kubectl("api-versions").out
-    assert t.api().get(MIGRATIONS)[0] == 404
+def test_the_beta_version_is_off_until_the_setting_turns_it_on(t):
+    assert [each for each in t.kubectl("api-versions").out.split() if GROUP in each] == [f"{GROUP}/v1"]
+    assert t.api().get(BETA_MIGRATIONS)[0] == 404
     done = run([t.cluster.binary, "check-config", t.cluster.board(1).config, "--apiserver.runtime-config=api/all=true"], check=False)
     assert done.code == 1 and "runtime-config" in done.err and f"{GROUP}/v1beta1=true" in done.err, done
     for number in range(SECRETS):  # for the next test, while there is no key
@@ -77,7 +77,20 @@ def test_secrets_get_the_current_key_once(t):
     assert base64.b64decode(t.kubectl("get", "secret", "old-0", "-o", "json").json()["data"]["password"]) == b"legible"
     migrate(t, "secrets-again", group="", resource="secrets")
     assert stored(t, prefix) == after
-    assert t.kubectl("get", "storageversionmigration", "secrets-again").out.split() == ["NAME", "RESOURCE", "secrets-again", "secrets"]
+    assert t.kubectl("get", "storageversionmigration", "secrets-again").out.split() == [
+        "NAME", "RESOURCE", "STATUS", "secrets-again", "secrets", "Succeeded"]
+
+
+def test_both_versions_are_one_object(t):
+    api = t.api()
+    api.must("POST", BETA_MIGRATIONS, migration("beta", group="", resource="configmaps") | {"apiVersion": f"{GROUP}/v1beta1"})
+    t.eventually("it succeeds", lambda: "Succeeded" in conditions(api.must("GET", f"{MIGRATIONS}/beta")), 90)
+    for name in ("beta", "secrets"):
+        new, old = (api.must("GET", f"{path}/{name}") for path in (MIGRATIONS, BETA_MIGRATIONS))
+        assert (new["apiVersion"], old["apiVersion"]) == (f"{GROUP}/v1", f"{GROUP}/v1beta1")
+        assert new["status"]["resourceVersion"] and all(new[key] == old[key] for key in ("spec", "status")), (new, old)
+    versions_in_etcd = {json.loads(value)["apiVersion"] for value, _ in stored(t, "/registry/storageversionmigrations/").values()}
+    assert versions_in_etcd == {f"{GROUP}/v1beta1"}, "release 0.4.0 must be able to read them"
 
 
 def test_what_cannot_be_migrated_is_refused_or_fails(t):

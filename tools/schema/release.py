@@ -119,9 +119,8 @@ def write_tables(texts: Mapping[Path, str], version: str) -> None:
 def kinds_without_row(support: api_support.Support) -> Iterator[str]:
     rows = "".join(path.read_text() for path in (api_support.ROOT / "firmware/apiserver/kinds").rglob("*.*"))
     for owner in sorted(support.kinds):
-        _, version, kind = owner.split(".")
         is_new = {each.since for each in support.types[owner] if each.name != "metadata"} == {True}
-        if is_new and f'"{version}", "{kind}"}}' not in rows:
+        if is_new and f'"{owner.rpartition(".")[2]}"}}' not in rows:
             yield owner
 
 

@@ -130,7 +130,8 @@ Task<bool> NodeLifecycleController::is_lease_current(std::string node) {
   const auto live =
       co_await hub().client().get(kube::resources::leases, std::string(lease_namespace), node);
   if (!live) co_return live.error().is_not_found() || live.error().is_corrupt();
-  co_return cached&& kube::resource_version_of(*cached) == kube::resource_version_of(*live);
+  if (!cached) co_return false;
+  co_return kube::resource_version_of(*cached) == kube::resource_version_of(*live);
 }
 
 Task<void> NodeLifecycleController::check_node(kube::ObjectPtr node) {

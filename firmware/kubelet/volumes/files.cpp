@@ -231,9 +231,11 @@ Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFac
     } else if (const json::Value* fields = json::find(*part, "downwardAPI")) {
       TRY(add_fields(*fields, facts, containers, mode, files));
     } else if (const json::Value* token = json::find(*part, "serviceAccountToken")) {
-      TRY(add_credential(*token, TRY(token_of(*token, tokens)), private_mode, user, files));
+      const Credential issued = TRY(token_of(*token, tokens));
+      TRY(add_credential(*token, issued, private_mode, user, files));
     } else if (const json::Value* bundle = json::find(*part, "clusterTrustBundle")) {
-      TRY(add_credential(*bundle, TRY(trust_anchors(*bundle, objects)), private_mode, user, files));
+      const Credential anchors = TRY(trust_anchors(*bundle, objects));
+      TRY(add_credential(*bundle, anchors, private_mode, user, files));
     } else if (const json::Value* own = json::find(*part, "podCertificate")) {
       const Credential issued = TRY(certificate_of(certificate_id(volume, index), certificates));
       TRY(add_credential(*own, issued, private_mode, user, files));

@@ -15,7 +15,7 @@ constexpr kube::Resource certificate_requests{"certificates.k8s.io", "v1", "podc
 /// A signer usually answers at once. If not, the next update of the volumes polls again.
 constexpr int first_polls = 4;
 constexpr Duration first_poll_interval = std::chrono::milliseconds(250);
-constexpr Duration refusal_backoff = std::chrono::minutes(5);
+constexpr std::chrono::minutes refusal_backoff{5};
 constexpr Duration overdue_after = std::chrono::minutes(10);
 
 std::string record_folder(const Commons& commons, const json::Value& pod) {

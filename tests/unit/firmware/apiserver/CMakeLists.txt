@@ -6,7 +6,7 @@ tripod_test(apiserver_test LABEL unit
           impersonation_test.cpp kinds_test.cpp memory_etcd.cpp
           audit_test.cpp corrupt_values_test.cpp custom_kinds_test.cpp encryption_test.cpp fairness_test.cpp
           carry_test.cpp doors_test.cpp gates_test.cpp links_test.cpp
-          node_access_test.cpp
+          newer_fields_test.cpp node_access_test.cpp
           objects_test.cpp outside_test.cpp
           paths_test.cpp tokens_test.cpp
           pods_test.cpp packed_runs_test.cpp policies_test.cpp

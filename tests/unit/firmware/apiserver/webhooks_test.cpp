@@ -184,5 +184,15 @@ TEST_F(Webhooks, leave_other_namespaces_alone) {
       500);
 }
 
+TEST_F(Webhooks, that_fail_do_not_stop_reviews) {
+  configure("Validating", "");
+  ASSERT_EQ(create("a").code, 500);
+  EXPECT_EQ(post("/apis/authentication.k8s.io/v1/selfsubjectreviews", "{}").code, 201);
+  EXPECT_EQ(post("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
+                 R"({"spec":{"resourceAttributes":{"verb":"get","resource":"pods"}}})")
+                .code,
+            201);
+}
+
 }  // namespace
 }  // namespace tripod::apiserver::admission

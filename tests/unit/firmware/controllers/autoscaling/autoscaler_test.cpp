@@ -228,5 +228,31 @@ TEST_F(AutoscalerTest, changes_nothing_without_metrics_and_says_why) {
   EXPECT_EQ(status("replicasets", "default/web", "replicas"), 1);
 }
 
+TEST_F(AutoscalerTest, scales_to_zero_and_back) {
+  api.modify("horizontalpodautoscalers", "default/web", [](json::Value& object) {
+    json::set(object, {"spec", "minReplicas"}, 0);
+    json::set(object, {"spec", "metrics"}, parse(R"([{"type":"External","external":{
+      "metric":{"name":"queue"},"target":{"type":"AverageValue","averageValue":"10"}}}])"));
+  });
+  const auto scales_to = [&](int replicas, std::string_view queue) {
+    api.put("queue",
+            json::Object{{"metadata", json::Object{{"name", "q"}, {"namespace", "default"}}},
+                         {"value", queue}});
+    return settle([&] { return status("replicasets", "default/web", "replicas") == replicas; },
+                  7min);
+  };
+  start();
+  ASSERT_TRUE(scales_to(2, "20"));
+  ASSERT_TRUE(scales_to(0, "0"));
+  EXPECT_EQ(reason("ScaledToZero"), "ScaledToZero");
+  ASSERT_TRUE(scales_to(3, "30"));
+  EXPECT_EQ(reason("ScaledToZero"), "NotScaledToZero");
+  api.modify("replicasets", "default/web",
+             [](json::Value& object) { json::set(object, {"spec", "replicas"}, 0); });
+  loop.run_for(2min);
+  EXPECT_EQ(number("replicasets", "default/web", {"spec", "replicas"}), 0) << "as its owner wants";
+  EXPECT_EQ(reason("ScalingActive"), "ScalingDisabled");
+}
+
 }  // namespace
 }  // namespace tripod::controllers

@@ -77,5 +77,14 @@ TEST_F(CertificateTest, approves_a_kubelet_only_if_the_api_allows_it) {
   EXPECT_FALSE(api.list("subjectaccessreviews").empty());
 }
 
+TEST_F(CertificateTest, the_request_of_a_pod_is_deleted_after_a_quarter_of_an_hour) {
+  api.put("podcertificaterequests", parse(R"({"metadata":{"name":"r","namespace":"default"}})"));
+  start();
+  loop.run_for(14min);
+  EXPECT_EQ(api.list("podcertificaterequests").size(), 1U);
+  loop.run_for(2min);
+  EXPECT_TRUE(api.list("podcertificaterequests").empty());
+}
+
 }  // namespace
 }  // namespace tripod::controllers

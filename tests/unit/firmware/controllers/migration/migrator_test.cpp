@@ -107,11 +107,6 @@ struct MigratorTest : ClusterTest {
       return on_patch ? on_patch(head.path.back()) : 0;
     };
   }
-  void start_migrator(const std::string& name = "a") {
-    Config config = patient();
-    config.migrates_storage = true;
-    start(name, config);
-  }
   const json::Value& migration(std::string_view name = "m") {
     return *api.find("storageversionmigrations", name);
   }
@@ -130,19 +125,8 @@ struct MigratorTest : ClusterTest {
   bool token_expires = false;
 };
 
-TEST_F(MigratorTest, does_nothing_unless_it_is_turned_on) {
-  bool asked = false;
-  api.intercept = [&](const http::RequestHead& head) {
-    asked = asked || head.path.contains("storagemigration");
-    return 0;
-  };
-  start();
-  loop.run_for(30s);
-  EXPECT_FALSE(asked);
-}
-
 TEST_F(MigratorTest, patches_every_object_page_by_page_and_then_rests) {
-  start_migrator();
+  start();
   ASSERT_TRUE(reaches("Succeeded"));
   EXPECT_NE(json::get_string(migration(), "status", "resourceVersion"), "");
   loop.run_for(10min);
@@ -157,7 +141,7 @@ TEST_F(MigratorTest, leaves_out_what_others_have_written_or_deleted) {
     rewrite('d');  // before its page is listed
     return 0;
   };
-  start_migrator();
+  start();
   ASSERT_TRUE(reaches("Succeeded"));
   EXPECT_EQ(patched, "abce");
 }
@@ -171,7 +155,7 @@ TEST_F(MigratorTest, retries_after_server_errors_and_expired_tokens) {
     errors.pop_back();
     return code;
   };
-  start_migrator();
+  start();
   ASSERT_TRUE(reaches("Succeeded"));
   EXPECT_FALSE(token_expires);
   EXPECT_EQ(patched, "abccccde");
@@ -179,7 +163,7 @@ TEST_F(MigratorTest, retries_after_server_errors_and_expired_tokens) {
 
 TEST_F(MigratorTest, fails_with_the_name_of_an_object_that_is_refused) {
   on_patch = [](char name) { return name == 'c' ? 403 : 0; };
-  start_migrator();
+  start();
   ASSERT_TRUE(reaches("Failed"));
   EXPECT_EQ(json::get_string(*kube::condition(migration(), "Failed"), "message"),
             "cannot rewrite default/c: refused by the test");
@@ -193,12 +177,12 @@ TEST_F(MigratorTest, another_board_goes_on_where_the_first_one_stopped) {
     rewrite(name);
     return 0;
   };
-  start_migrator("a");
+  start("a");
   ASSERT_TRUE(loop.run_until([&] { return patched.contains('d'); }, 60s));
   boards[0]->scope.cancel();
   loop.run_for(5s);
   patched.clear();
-  start_migrator("b");
+  start("b");
   ASSERT_TRUE(reaches("Succeeded"));
   EXPECT_EQ(patched, "de");
 }
@@ -210,7 +194,7 @@ TEST_F(MigratorTest, migrations_of_one_resource_run_one_after_the_other) {
               kube::condition_status(migration("next"), "Running"));
     return 0;
   };
-  start_migrator();
+  start();
   ASSERT_TRUE(reaches("Succeeded", "next"));
   EXPECT_EQ(patched, "abcdeabcde");
 }
@@ -220,7 +204,7 @@ TEST_F(MigratorTest, stops_when_the_migration_is_deleted) {
     if (name == 'a') api.remove("storageversionmigrations", "m");
     return 0;
   };
-  start_migrator();
+  start();
   loop.run_for(1min);
   EXPECT_EQ(patched, "ab");
 }
@@ -231,7 +215,7 @@ TEST_F(MigratorTest, fails_for_an_unknown_resource_but_waits_for_a_group_that_do
   api.intercept = [](const http::RequestHead& head) {
     return head.path == "/apis/apps/v1" ? 503 : 0;
   };
-  start_migrator();
+  start();
   ASSERT_TRUE(reaches("Failed", "unknown"));
   loop.run_for(1min);
   EXPECT_EQ(conditions_of(migration("silent")), "Running=True(MigrationRunning)");

@@ -82,6 +82,17 @@ TEST_F(NodeTest, silent_node_is_tainted_and_its_pods_are_evicted_in_time) {
   EXPECT_EQ(taints("a"), "");
 }
 
+TEST_F(NodeTest, a_node_is_not_silent_while_only_the_cache_lacks_its_lease) {
+  node("a");
+  node("b");
+  start("a", Config{});
+  live(20s, {"a", "b"});
+  api.silent.insert("leases");
+  live(100s, {"a"});
+  EXPECT_EQ(ready("a"), "True");
+  EXPECT_EQ(ready("b"), "Unknown");
+}
+
 TEST_F(NodeTest, a_pod_that_comes_to_a_tainted_node_gets_its_whole_toleration) {
   node("a");
   node("b");

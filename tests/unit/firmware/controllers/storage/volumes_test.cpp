@@ -232,5 +232,32 @@ TEST_F(VolumeTest, the_claim_of_an_ephemeral_volume_follows_its_template) {
   EXPECT_EQ(json::get_string(made, "spec", "storageClassName"), "fast");
 }
 
+TEST_F(VolumeTest, a_claim_says_whether_it_is_unused) {
+  const auto unused = [&] {
+    return kube::condition_status(*api.find("persistentvolumeclaims", "default/data"), "Unused");
+  };
+  const auto add_pod = [&](std::string_view phase) {
+    json::Value pod = parse(R"({"metadata":{"name":"web","namespace":"default"},"spec":{
+      "volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"data"}}]}})");
+    json::set(pod, {"status", "phase"}, json::Value(phase));
+    api.put("pods", std::move(pod));
+  };
+  volume("disk", "1Gi");
+  claim("data", "1Gi");
+  add_pod("Running");
+  start();
+  loop.run_for(30s);
+  ASSERT_EQ(phase("persistentvolumeclaims", "default/data"), "Bound");
+  EXPECT_EQ(unused(), "") << "an update of the cluster does not change a claim that is in use";
+  api.modify("pods", "default/web",
+             [](json::Value& pod) { json::set(pod, {"status", "phase"}, "Succeeded"); });
+  EXPECT_TRUE(loop.run_until([&] { return unused() == "True"; }, 10s));
+  api.remove("pods", "default/web");
+  add_pod("Pending");
+  EXPECT_TRUE(loop.run_until([&] { return unused() == "False"; }, 10s));
+  api.remove("pods", "default/web");
+  EXPECT_TRUE(loop.run_until([&] { return unused() == "True"; }, 10s));
+}
+
 }  // namespace
 }  // namespace tripod::controllers

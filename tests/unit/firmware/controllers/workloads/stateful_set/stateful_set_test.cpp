@@ -241,5 +241,18 @@ TEST_F(StatefulSetTest, updates_as_many_pods_at_once_as_may_be_unavailable) {
   EXPECT_TRUE(history().contains("-db-2") && history().contains("-db-1")) << history();
 }
 
+TEST_F(StatefulSetTest, max_unavailable_counts_every_pod_that_is_away) {
+  make(4);
+  set({"spec", "podManagementPolicy"}, "Parallel");
+  set({"spec", "updateStrategy", "rollingUpdate"}, parse(R"({"partition":1,"maxUnavailable":2})"));
+  start();
+  ASSERT_TRUE(settle([&] { return count("availableReplicas") == 4; }));
+  api.modify("pods", "default/db-0",
+             [](json::Value& pod) { json::set(pod, {"status", "conditions"}, json::Array()); });
+  set_image("db:2");
+  loop.run_for(30s);
+  EXPECT_EQ(history(), " + + + + -db-3") << "db-0 is below the partition, and counts too";
+}
+
 }  // namespace
 }  // namespace tripod::controllers
