@@ -108,7 +108,7 @@ def test_the_node_describes_itself(t):
     assert "InPlacePodLevelResourcesVerticalScaling" in node["status"]["declaredFeatures"]
     kubelet = f"/api/v1/nodes/{node['metadata']['name']}/proxy"
     assert t.kubectl("get", "--raw", f"{kubelet}/configz").json()["kubeletconfig"]["maxPods"] == int(node["status"]["capacity"]["pods"])
-    for path, line in ((f"{kubelet}/flagz", "cluster-domain=cluster.local"), ("/flagz", "authorization-mode="), ("/statusz", "version: 1.36")):
+    for path, line in ((f"{kubelet}/flagz", "cluster-domain=cluster.local"), ("/flagz", "authorization-mode="), ("/statusz", "version: 1.37")):
         assert line in t.kubectl("get", "--raw", path).out
 
 

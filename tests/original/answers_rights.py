@@ -12,14 +12,14 @@ OVERRIDES = same.ALONE
 RBAC, ASK, WHO = "/apis/rbac.authorization.k8s.io/v1", "/apis/authorization.k8s.io/v1", "/apis/authentication.k8s.io/v1"
 HOME = "/api/v1/namespaces/home"
 
-# What Kubernetes 1.36 gives beside 1.34 (+), or no longer (-): its release notes and pull requests have them. An aggregated role has
+# What Kubernetes 1.37 gives beside 1.34 (+), or no longer (-): its release notes and pull requests have them. An aggregated role has
 # them from those that it consists of.
 CHANGED = {
     "system:aggregate-to-view": "+events.k8s.io/events",  # kubernetes#133740
     "system:aggregate-to-edit": "+events.k8s.io/events",
-    "system:node": "+events.k8s.io/events",
+    "system:node": "+events.k8s.io/events +certificates.k8s.io/clustertrustbundles +certificates.k8s.io/podcertificaterequests",
     "system:monitoring": "+/flagz +/statusz",
-    "system:kube-scheduler": "+resource.k8s.io/resourceclaims +resource.k8s.io/resourceclaims/binding",  # #134947
+    "system:kube-scheduler": "+resource.k8s.io/resourceclaims +resource.k8s.io/resourceclaims/binding +resource.k8s.io/devicetaintrules",  # #134947
     "system:controller:resource-claim-controller": "+resource.k8s.io/resourceclaims/binding",
     "system:controller:node-controller": "+coordination.k8s.io/leases",
     "system:controller:pvc-protection-controller": "+/persistentvolumeclaims/status",
@@ -28,7 +28,9 @@ CHANGED = {
     "system::leader-locking-kube-controller-manager": "-/configmaps",
     "system::leader-locking-kube-scheduler": "-/configmaps",
 }
-NEW = {"system:controller:device-taint-eviction-controller"}  # 1.36 has it by default
+NEW = {"system:controller:device-taint-eviction-controller", "system:controller:podcertificaterequestcleaner",  # 1.37 has them by default
+       "system:controller:kube-apiserver-serving-clustertrustbundle-publisher", "system:controller:storage-version-migrator-controller",
+       "system:cluster-trust-bundle-discovery"}
 OWN = ("tripod:", "kubeadm:")  # of the boards, and what kubeadm would have made
 
 

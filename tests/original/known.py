@@ -1,7 +1,7 @@
 """What differs between the two servers and stays so: a pattern of `KIND REQUEST PLACE KUBERNETES TRIPOD`, and why."""
 
 KNOWN = [
-    # tripod is Kubernetes 1.36, the other one 1.34
+    # tripod is Kubernetes 1.37, the other one 1.34
     (r"extendedResourceName|preferredHolder|nodeAllocatableUpdatePeriodSeconds|scaleUp.tolerance|rollingUpdate.maxUnavailable|"
      r"hostnameOverride|allocationTimestamp",
      "fields that are in use since"),

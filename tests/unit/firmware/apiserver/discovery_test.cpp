@@ -1,4 +1,4 @@
-// What `kubectl api-resources` and `api-versions` list, held against a kube-apiserver 1.36 with its
+// What `kubectl api-resources` and `api-versions` list, held against a kube-apiserver 1.37 with its
 // defaults; and what a metrics server adds.
 
 #include <algorithm>
@@ -92,6 +92,9 @@ batch/v1 jobs/status Job n =
 certificates.k8s.io/v1 certificatesigningrequests CertificateSigningRequest c * csr
 certificates.k8s.io/v1 certificatesigningrequests/approval CertificateSigningRequest c =
 certificates.k8s.io/v1 certificatesigningrequests/status CertificateSigningRequest c =
+certificates.k8s.io/v1 clustertrustbundles ClusterTrustBundle c *
+certificates.k8s.io/v1 podcertificaterequests PodCertificateRequest n *
+certificates.k8s.io/v1 podcertificaterequests/status PodCertificateRequest n =
 coordination.k8s.io/v1 leases Lease n *
 discovery.k8s.io/v1 endpointslices EndpointSlice n *
 events.k8s.io/v1 events Event n * ev
@@ -99,6 +102,8 @@ flowcontrol.apiserver.k8s.io/v1 flowschemas FlowSchema c *
 flowcontrol.apiserver.k8s.io/v1 flowschemas/status FlowSchema c =
 flowcontrol.apiserver.k8s.io/v1 prioritylevelconfigurations PriorityLevelConfiguration c *
 flowcontrol.apiserver.k8s.io/v1 prioritylevelconfigurations/status PriorityLevelConfiguration c =
+metrics.k8s.io/v1 nodes NodeMetrics c get,list
+metrics.k8s.io/v1 pods PodMetrics n get,list
 metrics.k8s.io/v1beta1 nodes NodeMetrics c get,list
 metrics.k8s.io/v1beta1 pods PodMetrics n get,list
 networking.k8s.io/v1 ingressclasses IngressClass c *
@@ -116,6 +121,8 @@ rbac.authorization.k8s.io/v1 clusterroles ClusterRole c *
 rbac.authorization.k8s.io/v1 rolebindings RoleBinding n *
 rbac.authorization.k8s.io/v1 roles Role n *
 resource.k8s.io/v1 deviceclasses DeviceClass c *
+resource.k8s.io/v1 devicetaintrules DeviceTaintRule c *
+resource.k8s.io/v1 devicetaintrules/status DeviceTaintRule c =
 resource.k8s.io/v1 resourceclaims ResourceClaim n *
 resource.k8s.io/v1 resourceclaims/status ResourceClaim n =
 resource.k8s.io/v1 resourceclaimtemplates ResourceClaimTemplate n *
@@ -127,7 +134,9 @@ storage.k8s.io/v1 csistoragecapacities CSIStorageCapacity n *
 storage.k8s.io/v1 storageclasses StorageClass c * sc
 storage.k8s.io/v1 volumeattachments VolumeAttachment c *
 storage.k8s.io/v1 volumeattachments/status VolumeAttachment c =
-storage.k8s.io/v1 volumeattributesclasses VolumeAttributesClass c * vac)";
+storage.k8s.io/v1 volumeattributesclasses VolumeAttributesClass c * vac
+storagemigration.k8s.io/v1 storageversionmigrations StorageVersionMigration c *
+storagemigration.k8s.io/v1 storageversionmigrations/status StorageVersionMigration c =)";
 
 using Lines = std::set<std::string, std::less<>>;
 

@@ -54,8 +54,9 @@ TEST_F(NewerFields, a_pod_that_asks_as_a_whole_gets_the_limits_of_its_containers
       {"name":"a","image":"a","resources":{"limits":{"cpu":"1","memory":"1Gi"}}},
       {"name":"b","image":"b","resources":{"limits":{"cpu":"1","memory":"1Gi"}}}]}})");
   ASSERT_EQ(made.code, 201) << made.text;
-  EXPECT_TRUE(json::equal_semantic(*json::find(made.body, "spec", "resources"), *json::parse(R"({
-    "requests":{"cpu":"2","memory":"2Gi"},"limits":{"cpu":"2","memory":"2Gi"}})")))
+  const json::Value wanted = *json::parse(
+      R"({"requests":{"cpu":"2","memory":"2Gi"},"limits":{"cpu":"2","memory":"2Gi"}})");
+  EXPECT_TRUE(json::equal_semantic(json::find(made.body, "spec", "resources"), &wanted))
       << made.text;
   EXPECT_EQ(json::get_string(made.body, "status", "qosClass"), "Guaranteed");
 }

@@ -122,7 +122,7 @@ TEST(Configuration, wrong_ones_are_refused_with_the_place_and_what_is_accepted) 
   EXPECT_EQ(profile("plugins: {score: {enabled: [{name: NodeName}]}}"),
             "profiles[0].plugins.score.enabled[0].name: Unsupported value: \"NodeName\": supported "
             "values: \"TaintToleration\", \"NodeAffinity\", \"NodeResourcesFit\", "
-            "\"PodTopologySpread\", \"InterPodAffinity\", \"DynamicResources\", "
+            "\"VolumeBinding\", \"PodTopologySpread\", \"InterPodAffinity\", \"DynamicResources\", "
             "\"NodeResourcesBalancedAllocation\", "
             "\"ImageLocality\"");
   EXPECT_EQ(profile("plugins: {bind: {disabled: [{name: DefaultBinder}]}}"),

@@ -349,6 +349,11 @@ std::string MemoryApi::stamp(json::Value& object) {
 }
 
 MemoryApi::Answer MemoryApi::create(const Target& target, json::Value object) {
+  if (kube::name_of(object).empty()) {
+    const std::string_view prefix = json::get_string(object, "metadata", "generateName");
+    json::set(object, {"metadata", "name"}, json::Value(std::format("{}{}", prefix, next_uid_)));
+  }
+  if (!target.ns.empty()) json::set(object, {"metadata", "namespace"}, json::Value(target.ns));
   const std::string key = kube::make_key(target.ns, kube::name_of(object));
   if (objects_[target.type].contains(key)) {
     return {409, status_of(409, "AlreadyExists",
