@@ -33,6 +33,7 @@ def test_a_certificate_is_renewed_across_a_restart_of_the_server(t):
     restart_server(t)
     t.eventually("the node asks again", lambda: len(requests()) == 2, 480, 1)
     assert time.time() >= due - 1
+    time.sleep(3)  # a server that dies before it has recorded the request asks anew
     restart_server(t)  # while the request is open, and only the node has its key
     t.eventually("the first certificate serves meanwhile", lambda: is_served(first))
     signer.answer_open_requests(t.api(), namespace, signer.issued)

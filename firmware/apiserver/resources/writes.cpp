@@ -129,7 +129,8 @@ Task<kube::Outcome<Stored>> create_wanted(Writing* writing, bool generates, Stor
   for (int attempt = 1;; ++attempt) {
     auto created =
         co_await writing->backend.store.create(&row, decide, writing->context.dry_run, form);
-    if (created || !generates || created.error().code != 409) co_return created;
+    if (created || !generates) co_return created;
+    if (json::get_string(created.error().status, "reason") != "AlreadyExists") co_return created;
     if (attempt == attempts_max) {
       co_return std::unexpected(kube::errors::generate_name_conflict(
           row.group_resource(), json::get_string(created.error().status, "details", "name")));

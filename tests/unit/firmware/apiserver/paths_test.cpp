@@ -18,7 +18,7 @@ TEST_F(ApiServerTest, discovers_in_both_forms) {
   EXPECT_EQ(json::get_string(aggregated.body, "kind"), "APIGroupDiscoveryList");
   EXPECT_EQ(aggregated.headers.get("content-type"),
             "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList");
-  EXPECT_EQ(json::get_string(get("/version").body, "minor"), "36");
+  EXPECT_EQ(json::get_string(get("/version").body, "minor"), "37");
   EXPECT_EQ(get("/nowhere").code, 404);
   EXPECT_EQ(get("/apis/nowhere.io/v1/things").code, 404);
 }

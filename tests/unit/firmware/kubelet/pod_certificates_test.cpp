@@ -53,6 +53,7 @@ TEST_F(PodCertificateTest, is_renewed_with_a_new_key_that_outlives_the_server) {
   kill_and_begin();
   EXPECT_FALSE(asks(29min));
   ASSERT_TRUE(asks(3min));
+  loop.run_for(5s);
   kill_and_begin();
   loop.run_for(2min);
   EXPECT_EQ(api.list("podcertificaterequests").size(), 2U);
