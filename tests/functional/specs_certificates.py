@@ -1,6 +1,7 @@
 """The API of ClusterTrustBundles and PodCertificateRequests. specs_api.py has their ordinary verbs, and pod_certificates.py their use in pods."""
 
 import base64
+import time
 
 from pod_signer import BUNDLES, SIGNER, Signer, bundle, key_request, outcome, requests_in, stamp
 
@@ -118,6 +119,7 @@ def test_an_answer_must_fit_its_request(t):
                        (signer.issued(spec, age=400), "within 5 minutes"),
                        (signer.issued(spec, refresh_after=599), "10 minutes after status.notBefore"),
                        (signer.issued(spec, refresh_after=6601), "10 minutes before status.notAfter"),
+                       (good | {"notBefore": stamp(time.time() - 100)}, "NotBefore time encoded"),
                        (good | {"notAfter": stamp(2e9)}, "status.notAfter"),
                        (good | {"beginRefreshAt": None}, "status.beginRefreshAt"),
                        (good | {"certificateChain": "none"}, "at least one certificate"),

@@ -101,8 +101,9 @@ def write_tables(texts: Mapping[Path, str], version: str) -> None:
     old = {path.stem: Table(path.read_text() if path.exists() else "") for path in texts}
     for owner, field_name in api_support.load().omitted():
         name, _, type_name = owner.rpartition(".")
-        old[name].types.get(type_name, Type("")).lines.pop(field_name, None)
-        new[name].types.get(type_name, Type("")).lines.pop(field_name, None)
+        for tables in (old, new):
+            if name in tables and type_name in tables[name].types:
+                tables[name].types[type_name].lines.pop(field_name, None)
     used = types_in_use(new, old)
     for path in texts:
         name, table = path.stem, old[path.stem]

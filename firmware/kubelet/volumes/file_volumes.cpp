@@ -159,7 +159,7 @@ std::string FileVolumes::path_of(std::string_view volume) const {
 }
 
 Task<Result<>> FileVolumes::update(kube::ObjectPtr pod) {
-  // Tokens and then certificates go first: they expire, also while another volume cannot be updated.
+  // Tokens and certificates go first: they expire, also while another volume cannot be updated.
   Sources groups[3];
   for (const json::Value& volume : json::items_of(*pod, "spec", "volumes")) {
     if (comes_from_api(volume))

@@ -1,6 +1,6 @@
 #pragma once
-// Reads the ConfigMaps, Secrets and trust bundles that pods refer to, and bounds how much of them is in memory at
-// a time, however many pods start together. Loop thread only.
+// Reads the ConfigMaps, Secrets and trust bundles that pods refer to, and bounds how much of them
+// is in memory at a time, however many pods start together. Loop thread only.
 
 #include <list>
 #include <memory>
