@@ -213,7 +213,7 @@ Result<> check_key_type(const RequestParts& parts) {
   }
   der::Reader numbers = der::Reader(parts.key).enter(der::sequence);
   BytesView modulus = numbers.take(der::integer).value_or("");
-  if (modulus.starts_with('\0')) modulus.remove_prefix(1);
+  while (modulus.starts_with('\0')) modulus.remove_prefix(1);
   if (modulus.size() * 8 != 3072 && modulus.size() * 8 != 4096)
     return fail(ErrorCode::unsupported, "RSA keys must have modulus size 3072 or 4096");
   if (numbers.take(der::integer).value_or("").size() > sizeof(std::int32_t))

@@ -74,7 +74,8 @@ std::vector<PemBlock> read_pem(std::string_view text) {
     } else if (open && base64.empty() && line.contains(':')) {
       open->has_headers = true;
     } else if (open) {
-      base64 += line;
+      for (const char each : line)
+        if (each != '\t') base64 += each;
     }
   }
   return blocks;

@@ -10,8 +10,9 @@ import older_release
 from harness import wait_for
 from helm_releases import Helm
 from pod_lab import IMAGE, Boards, fresh_namespace, pod
-from pod_signer import BUNDLES, Signer, bundle
+from pod_signer import BUNDLES, Signer, bundle, requests_in
 from release_update import restart
+from specs_certificates import request
 
 ON_REQUEST, SECONDS_MAX = True, 900
 SETTLING_SECONDS = 25  # a new leader takes over, and its controllers look at every object
@@ -94,7 +95,10 @@ def test_an_update_and_its_rollback_change_nothing(t):
 
     switch(t, boards[:2], t.cluster.binary)
     t.api(1).refused(409, f"{boards[2].name} has an older release", "POST", BUNDLES, anchors)
+    t.api(1).must("POST", f"{requests_in(namespace)}?dryRun=All", request())
     assert_unchanged(t, namespace, before)
+    boards[2].stop()
+    t.api(1).refused(409, f"{boards[2].name} has an older release", "POST", BUNDLES, anchors)
     switch(t, boards[2:], t.cluster.binary)
     assert minors(t) == ["37"] * 3
     wait_for("the new kinds can be used", lambda: t.api(1).request("POST", BUNDLES, anchors)[0] == 201, 60)

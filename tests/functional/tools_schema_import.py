@@ -16,6 +16,9 @@ GATES = """- name: Fast
   versionedSpecs:
   - default: false
     version: "1.99"
+  - default: true
+    version: "1.99"
+    minCompatibilityVersion: "1.99"
 """
 REGISTER = 'package v1\n\nconst GroupName = "coordination.k8s.io"\n'
 TYPES = """package v1

@@ -20,12 +20,14 @@ NEEDS_NO_DECISION = ("kind", "apiVersion", "metadata", "items", "-")
 
 
 class Gates:
-    """The feature gates of a release. The last stage of a gate is its present one."""
+    """The feature gates of a release. The last stage of a gate is its present one, unless it needs a cluster that cannot roll back."""
 
     def __init__(self, text: str) -> None:
-        entries = re.findall(r"^- name: (\w+)\n((?: .*\n)+)", text, re.M)
-        self.is_on = {name: re.findall(r"default: (\w+)", stages)[-1] == "true" for name, stages in entries}
         self.version = f"1.{max(int(minor) for minor in re.findall(r'version: .1[.]([0-9]+)', text))}"
+        self.is_on = {}
+        for name, stages in re.findall(r"^- name: (\w+)\n((?: .*\n)+)", text, re.M):
+            defaults = [stage.split()[0] for stage in stages.split("default:")[1:] if f'minCompatibilityVersion: "{self.version}"' not in stage]
+            self.is_on[name] = defaults[-1:] == ["true"]
 
     def turn_off(self, tags: Mapping[str, list[str]]) -> bool:
         """A gate that the list lacks was removed, and its feature is always on."""

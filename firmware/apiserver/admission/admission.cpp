@@ -123,6 +123,10 @@ Result<Plugins> Plugins::choose(const Options& options) {
     return fail(ErrorCode::invalid,
                 "enable-admission-plugins and disable-admission-plugins name the same plugin");
   }
+  if (std::ranges::contains(options.disable_admission_plugins, "PodCertificateSigning")) {
+    return fail(ErrorCode::invalid,
+                "disable-admission-plugins: PodCertificateSigning cannot be disabled");
+  }
   if (std::ranges::contains(options.enable_admission_plugins, "EventRateLimit") &&
       options.event_limits.empty()) {
     return fail(ErrorCode::invalid,

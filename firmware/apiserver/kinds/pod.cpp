@@ -140,6 +140,12 @@ bool has_own_amounts(const json::Value& pod, std::string_view list) {
   return !kube::amounts_of(json::find(pod, "spec", "resources", list)).empty();
 }
 
+void default_pod_level_resources(json::Value& pod) {
+  if (!has_own_amounts(pod, "limits") && !has_own_amounts(pod, "requests")) return;
+  request_as_a_whole(pod);
+  limit_as_a_whole(pod);
+}
+
 /// Old kubelets do not know of it, and would take it away.
 void keep_observed_generation(json::Value& status, const json::Value& old) {
   constexpr std::string_view key = "observedGeneration";
@@ -155,10 +161,7 @@ kube::StatusError cannot_bind(std::string_view name, std::string why) {
 }  // namespace
 
 void create_pod(json::Value& pod, const WriteContext& context) {
-  if (has_own_amounts(pod, "limits") || has_own_amounts(pod, "requests")) {
-    request_as_a_whole(pod);
-    limit_as_a_whole(pod);
-  }
+  default_pod_level_resources(pod);
   json::Object status;
   status["phase"] = "Pending";
   status["qosClass"] = kube::qos_class(pod);
@@ -175,13 +178,18 @@ void create_pod(json::Value& pod, const WriteContext& context) {
 }
 
 void update_pod(json::Value& pod, const json::Value& old, const WriteContext& context) {
+  // A client that does not know this field would drop it.
+  if (!json::find(pod, "spec", "resources")) copy(pod, old, {"spec", "resources"});
   const bool resizes = context.subresource == "resize";
   if (!resizes && context.subresource != "ephemeralcontainers") return;
   const json::Value wanted = std::exchange(pod, old);
   if (!resizes) return copy(pod, wanted, {"spec", "ephemeralContainers"});
   copy(pod, wanted, {"spec", "resources"});
   for (std::string_view list : {"containers", "initContainers"}) copy_resources(pod, wanted, list);
-  if (has_own_amounts(pod, "limits")) request_as_a_whole(pod);
+  // A pod of an earlier release gets no new limits from a resize of its containers.
+  if (!json::equal_semantic(json::find(pod, "spec", "resources"),
+                            json::find(old, "spec", "resources")))
+    default_pod_level_resources(pod);
 }
 
 void update_pod_status(json::Value& pod, const json::Value& old, const WriteContext&) {

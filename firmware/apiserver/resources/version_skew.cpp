@@ -15,13 +15,17 @@ bool is_older_release(std::string_view version, int minor) {
   return version.ends_with("+tripod") && parts.size() > 1 && to_number<int>(parts[1]) < minor;
 }
 
+/// Also a board that is off. Workers do not count: they run no controllers, and report their
+/// versions themselves, whereas they cannot set this label.
 std::string find_older_node(const Cache& nodes, int minor) {
+  constexpr std::string_view label = "node-role.kubernetes.io/control-plane";
   for (const auto& [name, node] : nodes.objects()) {
     const auto text = node->json.read();
-    if (!(*text).contains("+tripod")) continue;
+    if (!(*text).contains(label)) continue;
     const auto document = json::parse(*text);
-    if (document && is_older_release(
-                        json::get_string(*document, "status", "nodeInfo", "kubeletVersion"), minor))
+    if (document && json::find(*document, "metadata", "labels", label) &&
+        is_older_release(json::get_string(*document, "status", "nodeInfo", "kubeletVersion"),
+                         minor))
       return name;
   }
   return {};

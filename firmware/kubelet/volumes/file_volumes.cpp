@@ -170,17 +170,24 @@ Task<Result<>> FileVolumes::update(kube::ObjectPtr pod) {
   }
   if (volumes_.empty())
     for (const Sources& group : groups) co_await locate(pod, &group);
+  Result<> outcome;
   for (const Sources& group : groups) {
     const Result<> updated = co_await update_all(pod, &group);
     if (updated) continue;
+    const ErrorCode code = updated.error().code;
+    if (code == ErrorCode::cancelled || code == ErrorCode::unavailable) co_return updated;
+    const std::set<std::string_view> used = used_volumes(*pod);
     const bool usable = std::ranges::none_of(group, [&](const json::Value* volume) {
-      return path_of(json::get_string(*volume, "name")).empty();
+      const std::string_view name = json::get_string(*volume, "name");
+      return used.contains(name) && path_of(name).empty();
     });
-    if (!usable || updated.error() != ErrorCode::too_large) co_return updated;
-    commons_.note(*pod, kube::EventType::warning, "FailedMount",
-                  updated.error().message + "; the pod keeps the files that it has");
+    if (outcome && (!usable || code != ErrorCode::too_large)) outcome = updated;
+    if (usable && (code == ErrorCode::too_large || &group == &groups[1])) {
+      commons_.note(*pod, kube::EventType::warning, "FailedMount",
+                    updated.error().message + "; the pod keeps the files that it has");
+    }
   }
-  co_return Result<>{};
+  co_return outcome;
 }
 
 Task<void> FileVolumes::locate(kube::ObjectPtr pod, const Sources* sources) {
@@ -224,15 +231,16 @@ Task<Result<>> FileVolumes::update_all(kube::ObjectPtr pod, const Sources* sourc
   const LoadedObjects loaded = CO_TRY(
       co_await commons_.objects.read(std::string(kube::namespace_of(*pod)), std::move(wanted)));
   const std::set<std::string_view> used = used_volumes(*pod);
+  Result<> outcome;
   for (const json::Value* source : *sources) {
     const Result<> updated =
         co_await update_one(pod, source, &loaded.objects, &tokens, &*certificates);
-    if (!updated && updated.error() == ErrorCode::not_found &&
-        !used.contains(json::get_string(*source, "name")))
-      continue;
-    if (!updated) co_return setup_failure(*source, updated.error());
+    if (updated) continue;
+    if (updated.error() != ErrorCode::not_found) co_return setup_failure(*source, updated.error());
+    if (outcome && used.contains(json::get_string(*source, "name")))
+      outcome = setup_failure(*source, updated.error());
   }
-  co_return Result<>{};
+  co_return outcome;
 }
 
 /// The files are made twice, and only on the lane: so those of one volume are in memory at a time.

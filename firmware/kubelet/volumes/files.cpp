@@ -156,7 +156,7 @@ Result<Credential> token_of(const json::Value& source, const Tokens& tokens) {
 Result<Credential> certificate_of(const std::string& id, const Certificates& certificates) {
   const auto found = certificates.find(id);
   if (found == certificates.end())
-    return fail(ErrorCode::unavailable, "credential bundle is not issued yet");
+    return fail(ErrorCode::not_found, "credential bundle is not issued yet");
   const auto& [key, chain] = found->second;
   return Credential{
       {"credentialBundlePath", key + chain}, {"keyPath", key}, {"certificateChainPath", chain}};

@@ -23,10 +23,12 @@ std::string record_folder(const Commons& commons, const json::Value& pod) {
 }
 constexpr const char* record_name = "/certificates.json";  // no volume can have this name
 
-/// The sources `podCertificate` by their ids. They borrow from the pod.
+/// The sources `podCertificate` of the mounted volumes, by their ids. They borrow from the pod.
 std::map<std::string, const json::Value*> certificate_sources(const json::Value& pod) {
   std::map<std::string, const json::Value*> found;
+  const std::set<std::string_view> used = used_volumes(pod);
   for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
+    if (!used.contains(json::get_string(volume, "name"))) continue;
     const auto sources = json::items_of(volume, "projected", "sources");
     for (std::size_t index = 0; index < sources.size(); ++index) {
       if (const json::Value* source = json::find(sources[index], "podCertificate"))

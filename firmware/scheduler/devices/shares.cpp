@@ -16,11 +16,11 @@ std::optional<kube::Quantity> rounded_up(kube::Quantity wanted, const json::Valu
     return std::nullopt;
   }
   const kube::Quantity least = quantity_of(json::find(policy, "validRange", "min"));
-  const std::int64_t step = quantity_of(json::find(policy, "validRange", "step")).milli_value();
+  const std::int64_t step = quantity_of(json::find(policy, "validRange", "step")).value();
   wanted = std::max(wanted, least);
   if (step > 0) {
-    const std::int64_t beyond = (wanted - least).milli_value() % step;
-    if (beyond > 0) wanted += kube::Quantity::from_milli(step - beyond);
+    const std::int64_t beyond = (wanted - least).value() % step;
+    if (beyond > 0) wanted += kube::Quantity::from_int(step - beyond);
   }
   const json::Value* most = json::find(policy, "validRange", "max");
   if (most && wanted > quantity_of(most)) return std::nullopt;

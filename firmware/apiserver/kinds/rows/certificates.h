@@ -78,7 +78,9 @@ inline constexpr std::array certificates{
              .fields = pod_request_fields,
              .has_status = true,
              .unconditional_update = false,
-             .prepare_status = kinds::keep_metadata_in_status_update},
+             .prepare_status = kinds::keep_metadata_in_status_update,
+             // An older board ignores the requests, and renewals must go on beside it.
+             .minor_needed = [](const json::Value&) { return 0; }},
 };
 
 }  // namespace tripod::apiserver::rows

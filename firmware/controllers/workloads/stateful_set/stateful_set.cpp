@@ -128,27 +128,30 @@ bool empty_rest(Plan& plan) {
 }
 
 /// Pods of other revisions go, the last one first, while no more than maxUnavailable are away.
-/// Those that are unavailable anyway go at once.
+/// Those that are unavailable anyway go at once. A set without that field, as earlier releases
+/// stored them, waits at the last pod that is away: the reboots of an update must not roll it on.
 void roll(Plan& plan) {
   const json::Value* rolling = json::find(plan.owner, "spec", "updateStrategy", "rollingUpdate");
   if (json::get_string(plan.owner, "spec", "updateStrategy", "type") == "OnDelete") return;
   const std::int64_t partition = rolling ? json::get_int(*rolling, "partition").value_or(0) : 0;
   const std::int64_t replicas = plan.end() - plan.start();
-  std::int64_t budget = std::max<std::int64_t>(
-      1, scaled(rolling ? json::find(*rolling, "maxUnavailable") : nullptr, replicas, false)
-             .value_or(1));
+  const json::Value* most = rolling ? json::find(*rolling, "maxUnavailable") : nullptr;
+  std::int64_t budget = std::max<std::int64_t>(1, scaled(most, replicas, false).value_or(1));
   const auto is_away = [&plan](const json::Value& pod) {
     return kube::is_deleting(pod) || !plan.is_available(pod);
   };
-  for (const auto& [ordinal, pod] : plan.pods) budget -= plan.wants(ordinal) && is_away(*pod);
+  for (const auto& [ordinal, pod] : plan.pods)
+    budget -= most && plan.wants(ordinal) && is_away(*pod);
   for (auto each = plan.pods.rbegin(); each != plan.pods.rend(); ++each) {
     if (!plan.wants(each->first)) continue;
     if (each->first < plan.start() + partition || plan.budget.is_spent()) return;
     const json::Value& pod = *each->second;
-    if (revision_of_pod(pod) == plan.updated || kube::is_deleting(pod)) continue;
-    if (!is_away(pod) && budget <= 0) continue;
-    budget -= !is_away(pod);
-    delete_at(plan, pod);
+    const bool is_outdated = revision_of_pod(pod) != plan.updated && !kube::is_deleting(pod);
+    if (is_outdated && (is_away(pod) || budget > 0)) {
+      budget -= !is_away(pod);
+      delete_at(plan, pod);
+    }
+    if (!most && (is_outdated || is_away(pod))) return;
   }
 }
 

@@ -704,6 +704,8 @@ TEST(AdmissionPlugins, are_chosen_by_name) {
   EXPECT_TRUE(unknown.error().message.starts_with(
       "enable-admission-plugins: there is no admission plugin Typo: expected NamespaceLifecycle, "))
       << unknown.error().message;
+  EXPECT_FALSE(Plugins::choose(
+      {.enable_admission_plugins = {}, .disable_admission_plugins = {"PodCertificateSigning"}}));
 }
 
 }  // namespace

@@ -22,11 +22,13 @@ class NewerFields : public test::ApiServerTest {
     return post("/apis/resource.k8s.io/v1/devicetaintrules", R"({"metadata":{"generateName":"r"},
       "spec":{"taint":{"key":"hot","effect":"None"}}})");
   }
-  void set_kubelet_version(std::string_view version) {
-    post("/api/v1/nodes", R"({"metadata":{"name":"worker"}})");
+  void set_kubelet_version(const std::string& node, std::string_view version) {
+    post("/api/v1/nodes",
+         std::format(R"({{"metadata":{{"name":"{}","labels":{{"{}":"true"}}}}}})", node,
+                     node == "worker" ? "role" : "node-role.kubernetes.io/control-plane"));
     const std::string status =
         std::format(R"({{"status":{{"nodeInfo":{{"kubeletVersion":"{}"}}}}}})", version);
-    ASSERT_EQ(patch("/api/v1/nodes/worker/status", "merge-patch", status).code, 200);
+    ASSERT_EQ(patch("/api/v1/nodes/" + node + "/status", "merge-patch", status).code, 200);
     settle();
   }
   static Task<void> store(test::MemoryEtcd* etcd, etcd::PutRequest request) {
@@ -59,21 +61,28 @@ TEST_F(NewerFields, a_pod_that_asks_as_a_whole_gets_the_limits_of_its_containers
   EXPECT_TRUE(json::equal_semantic(json::find(made.body, "spec", "resources"), &wanted))
       << made.text;
   EXPECT_EQ(json::get_string(made.body, "status", "qosClass"), "Guaranteed");
+  for (const std::string path : {"p", "p/resize"}) {
+    const test::Answer kept = patch("/api/v1/namespaces/default/pods/" + path, "merge-patch",
+                                    R"({"spec":{"resources":null}})");
+    EXPECT_TRUE(json::equal_semantic(json::find(kept.body, "spec", "resources"), &wanted))
+        << kept.text;
+  }
 }
 
-TEST_F(NewerFields, wait_until_every_node_of_tripod_is_updated) {
+TEST_F(NewerFields, wait_until_the_node_of_every_member_is_updated) {
+  set_kubelet_version("worker", "v1.36.0+tripod");
   ASSERT_EQ(make_autoscaler("before", 0).code, 201);
-  set_kubelet_version("v1.36.0+tripod");
+  set_kubelet_version("member", "v1.36.0+tripod");
   const test::Answer refused = make_rule();
   EXPECT_EQ(refused.code, 409);
-  EXPECT_TRUE(refused.message().contains("worker has an older release")) << refused.text;
+  EXPECT_TRUE(refused.message().contains("member has an older release")) << refused.text;
   EXPECT_EQ(make_autoscaler("zero", 0).code, 409);
   ASSERT_EQ(make_autoscaler("one", 1).code, 201);
   EXPECT_EQ(patch(autoscalers + "/one", "merge-patch", R"({"spec":{"minReplicas":0}})").code, 409);
   EXPECT_EQ(patch(autoscalers + "/before", "merge-patch", R"({"spec":{"maxReplicas":4}})").code,
             200);
   for (const std::string_view version : {"v1.34.1", "v1.37.0+tripod"}) {
-    set_kubelet_version(version);
+    set_kubelet_version("member", version);
     EXPECT_EQ(make_rule().code, 201) << version;
   }
 }

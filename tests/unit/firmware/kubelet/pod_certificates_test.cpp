@@ -11,10 +11,19 @@ struct PodCertificateTest : SilentServer {
     SilentServer::SetUp();
     api.put("serviceaccounts",
             *json::parse(R"({"metadata":{"name":"own","namespace":"default"}})"));
-    pod("web", R"({"serviceAccountName":"own","volumes":[{"name":"v","projected":{"sources":[
+    for (const char* name : {"other", "beside"})
+      api.put("configmaps",
+              json::Object{{"metadata", json::Object{{"name", name}, {"namespace", "default"}}}});
+    pod("web", R"({"serviceAccountName":"own","volumes":[
+      {"name":"unused","projected":{"sources":[{"podCertificate":{"signerName":"example.com/nobody",
+        "keyType":"ED25519","keyPath":"key"}}]}},
+      {"name":"other","projected":{"sources":[{"serviceAccountToken":{"path":"token"}},
+        {"configMap":{"name":"other"}}]}},
+      {"name":"v","projected":{"sources":[{"configMap":{"name":"beside"}},
       {"podCertificate":{"signerName":"example.com/pods","keyType":"ED25519",
         "keyPath":"key","certificateChainPath":"chain"}}]}}],
-      "containers":[{"name":"c","image":"web","volumeMounts":[{"name":"v","mountPath":"/v"}]}]})");
+      "containers":[{"name":"c","image":"web","volumeMounts":[{"name":"v","mountPath":"/v"},
+        {"name":"other","mountPath":"/other"}]}]})");
   }
   bool asks(Duration within) {
     return loop.run_until([&] { return !open_request().empty(); }, within);
@@ -63,6 +72,18 @@ TEST_F(PodCertificateTest, is_renewed_with_a_new_key_that_outlives_the_server) {
   EXPECT_TRUE(file("/key").starts_with("-----BEGIN PRIVATE KEY") && file("/key") != first_key);
   for (const auto& [path, content] : machine.files)
     EXPECT_TRUE(path.starts_with("/run/") || !content.contains("PRIVATE KEY")) << path;
+}
+
+TEST_F(PodCertificateTest, is_renewed_while_another_volume_fails_and_reports_its_own) {
+  ASSERT_TRUE(asks(10s));
+  answer("Issued", "first");
+  ASSERT_TRUE(becomes("web", "Running"));
+  api.remove("configmaps", "default/other");
+  ASSERT_TRUE(asks(32min));
+  answer("Issued", "second");
+  EXPECT_TRUE(has_certificate("second"));
+  api.remove("configmaps", "default/beside");
+  EXPECT_TRUE(loop.run_until([&] { return has_event("keeps the files that it has"); }, 3min));
 }
 
 TEST_F(PodCertificateTest, stays_while_its_renewal_fails_and_the_pod_says_so) {

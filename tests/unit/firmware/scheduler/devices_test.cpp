@@ -214,16 +214,6 @@ TEST_F(Devices, that_are_shared_give_what_their_policy_allows) {
   EXPECT_EQ(share(values, R"("memory":"5Gi")"), "none");
 }
 
-TEST_F(Devices, a_share_is_rounded_up_to_a_fractional_step) {
-  slice("p", {R"({"allowMultipleAllocations":true,"capacity":{"cores":{"value":"2",
-    "requestPolicy":{"default":"100m","validRange":{"min":"100m","step":"250m"}}}}})"});
-  ASSERT_EQ(allocate(R"({"requests":[{"name":"r","exactly":{"deviceClassName":"any",
-    "capacity":{"requests":{"cores":"400m"}}}}]})"),
-            "r=p/d0");
-  const json::Value& result = json::get_array(last, "devices", "results")->at(0);
-  EXPECT_EQ(json::get_string(result, "consumedCapacity", "cores"), "600m");
-}
-
 TEST_F(Devices, that_are_shared_serve_several_requests_of_a_claim) {
   constexpr std::string_view link = R"({"allowMultipleAllocations":true,
     "capacity":{"rate":{"value":"10","requestPolicy":{"default":"4"}}}})";

@@ -40,12 +40,21 @@ TEST(KeyRequest, is_refused_after_any_change) {
   EXPECT_EQ(make_key_request("RSA1024", entropy).error(), ErrorCode::unsupported);
 }
 
+TEST(KeyRequest, of_a_short_rsa_key_is_refused_though_zeros_pad_it) {
+  SeededEntropy entropy;
+  Bytes request = make_key_request("RSA3072", entropy).value().request;
+  const std::size_t modulus = request.find(BytesView("\x02\x82\x01\x81\x00", 5)) + 5;
+  request.replace(modulus, 256, 256, '\0');
+  EXPECT_EQ(verify_key_request(request).error(), ErrorCode::unsupported);
+}
+
 TEST(Pem, is_read_between_other_text_and_damaged_blocks) {
   const std::string block = write_pem("A", Bytes(100, 'x'));
   const std::vector<PemBlock> blocks =
       read_pem("note\n-----BEGIN B-----\n!\n-----END B-----\n" + block + "-----BEGIN C-----\nAAAA");
   ASSERT_EQ(blocks.size(), 1U);
   EXPECT_EQ(write_pem(blocks[0].label, blocks[0].der), block);
+  EXPECT_EQ(read_pem("-----BEGIN A-----\n\teHh4\n-----END A-----\n").at(0).der, "xxx");
   for (std::size_t end = 0; end + 1 < block.size(); ++end)
     EXPECT_TRUE(read_pem(block.substr(0, end)).empty()) << end;
 }

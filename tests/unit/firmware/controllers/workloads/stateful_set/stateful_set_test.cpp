@@ -241,6 +241,20 @@ TEST_F(StatefulSetTest, updates_as_many_pods_at_once_as_may_be_unavailable) {
   EXPECT_TRUE(history().contains("-db-2") && history().contains("-db-1")) << history();
 }
 
+TEST_F(StatefulSetTest, a_stuck_rollout_without_max_unavailable_spares_a_pod_that_reboots) {
+  make(3);
+  set({"spec", "podManagementPolicy"}, "Parallel");
+  start();
+  ASSERT_TRUE(settle([&] { return count("availableReplicas") == 3; }));
+  broken = "db:2";
+  set_image("db:2");
+  ASSERT_TRUE(settle([&] { return images() == "db-0:db:1 db-1:db:1 db-2:db:2"; }));
+  api.modify("pods", "default/db-0",
+             [](json::Value& pod) { json::set(pod, {"status", "conditions"}, json::Array()); });
+  loop.run_for(30s);
+  EXPECT_EQ(history(), " + + + -db-2 +");
+}
+
 TEST_F(StatefulSetTest, max_unavailable_counts_every_pod_that_is_away) {
   make(4);
   set({"spec", "podManagementPolicy"}, "Parallel");
