@@ -47,10 +47,10 @@ def test_resources_and_paths(t):
     pair.report()
 
 
-# What 1.35 and 1.36 have added to the schemas, or allow besides.
+# What 1.35 to 1.37 have added to the schemas, or allow besides.
 NEWER = """shardInfo observedGeneration declaredFeatures userAnnotations schedulingGroup allocatedResources resources
 nodeAllocatableResourceClaimStatuses nodeAllocatableResourceMappings message volumeStatus bools ints strings versions
-preventPodSchedulingIfMissing serviceAccountTokenInSecrets""".split()
+preventPodSchedulingIfMissing serviceAccountTokenInSecrets runningInUserNamespace""".split()
 # What the tables of types do not have, for nothing here depends on it: what is required though nobody misses it, which member goes
 # with which type, and whether bytes and maps are one value.
 SILENT = ("required", "x-kubernetes-unions", "x-kubernetes-list-type", "x-kubernetes-map-type", "x-kubernetes-group-version-kind", "default")

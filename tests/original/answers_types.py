@@ -59,7 +59,8 @@ def differences(path: str, schemas: list, definitions: list[dict]) -> Iterator[s
     if ours.get("properties") and not real.get("properties"):
         yield f"{path}: only some fields are allowed"
     for name in sorted(set(ours.get("required", ())) - set(real.get("required", ()))):
-        yield f"{path}.{name}: is required"
+        if not f"{path}.{name}".endswith("ControllerRevision.data"):  # since 1.37
+            yield f"{path}.{name}: is required"
     for key in ("items", "additionalProperties"):
         yield from differences(f"{path}[]", [ours.get(key), real.get(key)], definitions)
     for name, field in real.get("properties", {}).items():

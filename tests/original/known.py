@@ -3,9 +3,10 @@
 KNOWN = [
     # tripod is Kubernetes 1.37, the other one 1.34
     (r"extendedResourceName|preferredHolder|nodeAllocatableUpdatePeriodSeconds|scaleUp.tolerance|rollingUpdate.maxUnavailable|"
-     r"hostnameOverride|allocationTimestamp",
+     r"hostnameOverride|allocationTimestamp|preventPodSchedulingIfMissing",
      "fields that are in use since"),
     (r"^HorizontalPodAutoscaler .*(must be greater than (0|or equal to 1)|must be set and greater than 0)", "other words since"),
+    (r"^HorizontalPodAutoscaler .*metadata.generation", "autoscalers have a generation since"),
     (r"^EndpointSlice .*must be an? (valid )?IP", "other words since"),
     (r"DNS-1035 label", "names of services may begin with a digit since"),
     (r'supported values: "Recursive"', "volumes may be relabelled by mount options since"),

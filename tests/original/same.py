@@ -33,7 +33,8 @@ KNOWN = [
     # The original repairs services at times of its own, and writes an event about it.
     ("^kubectl (get )?events$", r"ClusterIPNotAllocated|LAST SEEN|No (events|resources) found|stderr: $"),
     # Versions
-    ("", r"mutatingadmissionpolic|metrics\.k8s\.io"),
+    ("", r"mutatingadmissionpolic|metrics\.k8s\.io|storagemigration\.k8s\.io|\[(clustertrustbundles|podcertificaterequests|devicetaintrules)"),
+    ("^kubectl describe sts/", r"MaxUnavailable: 1"),
     ("GET /version/?( |$)", r"body(\.\w+)?="),
     ("GET /apis/", r"storageVersionHash"),
     # What is said more or less

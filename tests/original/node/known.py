@@ -24,6 +24,8 @@ KNOWN = {
     "The run before the last is kept until the pod is deleted; the original removes it when the last one ends.": [
         r"\[restarts\] status.containerStatuses.main.lastState.terminated.\w+: None -> .*",
         r"\[restarts\] previous log: (previous terminated container|unable to retrieve) .* -> == end"],
+    "A pod reports its resources as a whole since Kubernetes 1.36.": [
+        r"status.(allocatedResources|resources.(limits|requests)).(cpu|memory): None -> .*"],
     "A rejected pod has conditions and the node's address, as any failed pod has.": [
         r"\[rejected\] status.(conditions|hostIP)\S*: None -> .*"],
 }
