@@ -148,3 +148,17 @@ def test_a_pod_says_why_it_has_no_certificate(t):
     wait_event(t, namespace, "unheard", "the signer example.com/nobody has not answered")
     assert [status(t, namespace, name)["phase"] for name in ("denied", "unheard")] == ["Pending"] * 2
     assert len(t.get(requests_in(namespace))["items"]) == 2
+
+
+def test_the_paths_of_a_volume_are_cleaned_and_checked(t):
+    namespace = fresh_namespace(t)
+    ca = {"name": "kube-root-ca.crt"}
+
+    def at(*paths):
+        return [{"configMap": ca | {"items": [{"key": "ca.crt", "path": path} for path in paths]}}]
+    apply(t, namespace, mounting("dots", keys=at("./ca.pem", "a//./b")), mounting("nested", keys=at("tls", "tls-2", "tls/ca.pem")),
+          mounting("reserved", keys=at("./..data")))
+    wait_phase(t, namespace, "dots", "Running")
+    assert {read(t, namespace, "dots", path) for path in ("/keys/ca.pem", "/keys/a/b")} == {(t.cluster.pki / "ca.crt").read_text()}
+    wait_event(t, namespace, "nested", '"tls" is a file, so it cannot be the folder of "tls/ca.pem"')
+    wait_event(t, namespace, "reserved", "no valid path for a file")

@@ -277,7 +277,8 @@ def test_an_ephemeral_claim_is_made_when_a_claim_of_its_name_is_gone(t):
 
 def test_a_claim_for_one_pod_is_kept_from_a_second_that_names_the_node(t):
     name_space = fresh_namespace(t)
-    spec = {"container": {"volumeMounts": [{"name": "v", "mountPath": "/v"}]}, "volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]}
+    spec = {"container": {"volumeMounts": [{"name": "v", "mountPath": "/v"}]},
+            "volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]}
     apply(t, name_space, {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "c"},
                           "spec": {"accessModes": ["ReadWriteOncePod"], "resources": {"requests": {"storage": "1Mi"}}}},
           pod("first", "exec sleep 1d", **spec))
@@ -303,7 +304,8 @@ def test_a_claim_tells_that_the_node_could_not_grow_it(t):
 
     def state():
         now = api.must("GET", path)["status"]
-        return now.get("allocatedResourceStatuses", {}).get("storage"), [each["type"] for each in now.get("conditions", [])], now["capacity"]["storage"]
+        conditions = [each["type"] for each in now.get("conditions", []) if each["type"] != "Unused"]
+        return now.get("allocatedResourceStatuses", {}).get("storage"), conditions, now["capacity"]["storage"]
     for code, wanted in (("INTERNAL", ("NodeResizeInProgress", ["NodeResizeError"], "1Gi")),
                          ("OUT_OF_RANGE", ("NodeResizeInfeasible", ["NodeResizeError"], "1Gi")), ("", (None, [], "2Gi"))):
         error.write_text(code) if code else error.unlink()

@@ -1,6 +1,8 @@
 """The API of ClusterTrustBundles and PodCertificateRequests. specs_api.py has their ordinary verbs, and pod_certificates.py their use in pods."""
 
 import base64
+import json
+import textwrap
 import time
 
 from pod_signer import BUNDLES, SIGNER, Signer, bundle, key_request, outcome, requests_in, stamp
@@ -38,16 +40,24 @@ def namespace_with_account(t):
     return namespace, t.eventually("it has a service account", lambda: t.get(f"/api/v1/namespaces/{namespace}/serviceaccounts/default"))
 
 
+def warnings_for(t, item, namespace="default"):
+    return t.kubectl("create", "-n", namespace, "--dry-run=server", "-f", "-", stdin=json.dumps(item)).err
+
+
 def test_a_trust_bundle_is_checked(t):
     api, signer = t.api(), Signer(t.folder)
     good = bundle("one", signer.ca, signer=SIGNER)
     for text, why in (("", "at least one trust anchor"), (str(signer.ca) * 2, "duplicate trust anchor"),
                       (str(signer.builder.issue(signer.ca, [])), "does not have the CA bit set"),
-                      (signer.ca.key.file.read_text(), "bad block type"), (str(signer.ca).replace("MII", "MIA", 1), "does not parse")):
+                      (signer.ca.key.file.read_text(), "bad block type"),
+                      (str(signer.ca) + textwrap.indent(signer.ca.key.file.read_text(), "  "), "has a private key"),
+                      (str(signer.ca).replace("MII", "MIA", 1), "does not parse")):
         refusal = api.refused(422, why, "POST", BUNDLES, good | {"spec": good["spec"] | {"trustBundle": text}})
         assert "BEGIN" not in str(refusal), refusal
     api.refused(422, "must be named with prefix example.com:pods:", "POST", BUNDLES, good | {"metadata": {"name": "one"}})
     api.refused(422, 'must not have ":"', "POST", BUNDLES, bundle("a:b", signer.ca))
+    assert warnings_for(t, good) == ""
+    assert "do not get 1 of its PEM blocks" in warnings_for(t, bundle("two", signer.ca, textwrap.indent(str(signer.authority()), "  ")))
     grant(t, "publisher", ("create", "clustertrustbundles", []))
     publisher = t.api(certificate=t.issue("publisher", "/CN=publisher"))
     t.eventually("a bundle without a signer needs no more", lambda: publisher.must("POST", BUNDLES, bundle("plain", signer.ca)))
@@ -83,7 +93,8 @@ def test_a_node_asks_only_for_its_own_pods(t):
     path = requests_in(namespace)
     b.refused(403, "spec.nodeName set to itself", "POST", path, request(**own))
     b.refused(403, "bound to it", "POST", path, request(**own | {"nodeName": "b", "nodeUID": uids["b"]}))
-    for wrong, why in (({"podUID": pods["b"]["uid"]}, "podUID"), ({"nodeUID": uids["b"]}, "nodeUID"), ({"serviceAccountUID": "1"}, "serviceAccountUID"),
+    for wrong, why in (({"podUID": pods["b"]["uid"]}, "podUID"), ({"nodeUID": uids["b"]}, "nodeUID"),
+                       ({"serviceAccountUID": "1"}, "serviceAccountUID"),
                        ({"serviceAccountName": "other"}, "serviceAccountName"), ({"signerName": "example.com/other"}, "does not mount")):
         a.refused(403, why, "POST", path, request(**own | wrong))
     assert api.must("GET", path)["items"] == []
@@ -147,3 +158,11 @@ def test_a_pod_asks_for_between_an_hour_and_91_days(t):
     api.refused(422, "maxExpirationSeconds must be >= 3600", "POST", pods, asking(3599))
     api.refused(422, "maxExpirationSeconds must be <= 7862400", "POST", pods, asking(91 * DAY + 1))
     api.refused(422, "maxExpirationSeconds must be <= 86400", "POST", pods, asking(DAY + 1, "kubernetes.io/pods"))
+
+
+def test_a_certificate_in_a_sub_path_gets_a_warning(t):
+    namespace, _ = namespace_with_account(t)
+    pod = pod_with("web", {"podCertificate": {"signerName": SIGNER, "keyType": "ED25519", "keyPath": "key"}}) | {"apiVersion": "v1", "kind": "Pod"}
+    for mount, is_warned in (({}, False), ({"subPath": "key"}, True), ({"subPathExpr": "key"}, True)):
+        pod["spec"]["containers"][0]["volumeMounts"] = [{"name": "keys", "mountPath": "/keys"} | mount]
+        assert ("never gets a renewed certificate" in warnings_for(t, pod, namespace)) == is_warned, mount

@@ -28,6 +28,7 @@ CHANGES = {
     "resourceslices": [{"spec": {"devices": [{"name": name}]}} for name in ("first", "second")],
     "serviceaccounts": [{"automountServiceAccountToken": mounts} for mounts in (False, True)],
     "statefulsets": [scaled(2), scaled(3)],
+    "storageversionmigrations/status": [{"status": {"conditions": [TOLD | {"type": name}]}} for name in ("Patched", "Replaced")],
     "volumeattachments/status": [{"status": {"attached": attached}} for attached in (True, False)],
 }
 FIRST_STATUSES = {"namespaces": {"phase": "Active"}, "persistentvolumeclaims": {"phase": "Pending"}, "volumeattachments": {"attached": False}}

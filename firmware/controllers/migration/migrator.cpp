@@ -10,6 +10,9 @@ namespace {
 constexpr int page_size = 100;
 /// Time for the API servers of all boards to learn of a storage version that has just changed.
 constexpr Duration definition_delay = std::chrono::seconds(2);
+/// How long a new migration waits for its resource, whose definition may be just as new.
+constexpr Duration discovery_timeout = std::chrono::minutes(1);
+constexpr Duration discovery_interval = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -32,6 +35,17 @@ Task<kube::ApiResult<kube::ObjectPtr>> StorageVersionMigrator::read_definition(s
   co_return std::unexpected(found.error());
 }
 
+Task<kube::ApiResult<bool>> StorageVersionMigrator::awaits_resource(kube::ObjectPtr migration) {
+  const WallTime now = hub().clock().wall_now();
+  if (std::chrono::abs(now - kube::created_at(*migration).value_or(WallTime())) >=
+      discovery_timeout)
+    co_return false;
+  const auto discovery = CO_TRY(co_await Discovery::ask(&hub().client(), &hub().names()));
+  co_return std::ranges::none_of(discovery->kinds(), [&](const Discovery::Kind& kind) {
+    return kind.resource.group_resource() == migrated_resource(*migration);
+  });
+}
+
 Task<kube::ApiResult<>> StorageVersionMigrator::sync(std::string key) {
   const kube::ObjectPtr migration = migration_to_run(migrations_.by_index("resource", key));
   const bool running = migration && kube::condition_status(*migration, "Running") == "True";
@@ -49,6 +63,10 @@ Task<kube::ApiResult<>> StorageVersionMigrator::sync(std::string key) {
     }
   } else {
     cursors_.erase(key);
+    if (migration && CO_TRY(co_await awaits_resource(migration))) {
+      queue().add_after(key, discovery_interval);
+      co_return kube::ApiResult<>{};
+    }
   }
   const kube::ObjectPtr definition = CO_TRY(co_await read_definition(key));
   const WallTime now = hub().clock().wall_now();

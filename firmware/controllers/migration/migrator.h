@@ -28,6 +28,7 @@ class StorageVersionMigrator final : public Controller {
   };
 
   Task<kube::ApiResult<>> sync(std::string key) override;
+  Task<kube::ApiResult<bool>> awaits_resource(kube::ObjectPtr migration);
   /// Null if the resource is no custom one.
   Task<kube::ApiResult<kube::ObjectPtr>> read_definition(std::string key);
   Task<kube::ApiResult<Progress>> advance(kube::ObjectPtr migration, Cursor* cursor);

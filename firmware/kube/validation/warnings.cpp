@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <format>
+#include <ranges>
 #include <set>
 
 #include "firmware/kube/defaults/defaults.h"
@@ -14,6 +15,7 @@
 #include "firmware/kube/values/syntax.h"
 #include "platform/base/text.h"
 #include "platform/json/items.h"
+#include "platform/pki/pem.h"
 
 namespace tripod::kube {
 
@@ -243,6 +245,26 @@ void warn_of_tolerated_mistakes(const Place& spec) {
 }
 
 /// A pod, or the template of one.
+void warn_of_certificates_in_sub_paths(const Place& spec) {
+  std::set<std::string_view> renewed;
+  for (const json::Value& volume : json::items_of(spec.value, "volumes")) {
+    for (const json::Value& source : json::items_of(volume, "projected", "sources"))
+      if (json::find(source, "podCertificate")) renewed.insert(json::get_string(volume, "name"));
+  }
+  for (const std::string_view list : {"initContainers", "containers"}) {
+    spec.each(list, [&](const Place& container) {
+      container.each("volumeMounts", [&](const Place& mount) {
+        for (const std::string_view key : {"subPath", "subPathExpr"}) {
+          if (renewed.contains(json::get_string(mount.value, "name")) &&
+              !json::get_string(mount.value, key).empty())
+            mount.say(mount.path.child(key),
+                      "this mount never gets a renewed certificate; mount the whole volume");
+        }
+      });
+    });
+  }
+}
+
 void look_at_pod(const Place& pod) {
   pod.with("spec", [&](const Place& spec) {
     warn_of_tolerated_mistakes(spec);
@@ -253,6 +275,7 @@ void look_at_pod(const Place& pod) {
                 annotation.text);
     }
     look_at_volumes(spec);
+    warn_of_certificates_in_sub_paths(spec);
     look_for_repetitions(spec, "hostAliases", "ip");
     look_for_repetitions(spec, "imagePullSecrets", "name");
     spec.each("imagePullSecrets", [](const Place& secret) {
@@ -307,6 +330,17 @@ void look_at_account(const Place& account) {
     account.say(account.path.child("metadata").child("annotations").key(annotation),
                 "deprecated in v1.32+; prefer separate namespaces to isolate access to mounted "
                 "secrets");
+}
+
+void warn_of_skipped_anchors(const Place& bundle) {
+  const std::string_view text = json::get_string(bundle.value, "spec", "trustBundle");
+  const auto pieces =
+      std::ranges::distance(std::views::split(text, std::string_view("-----BEGIN ")));
+  const auto skipped = pieces - 1 - std::ssize(pki::read_pem(text));
+  if (skipped <= 0) return;
+  bundle.say(
+      bundle.path.child("spec").child("trustBundle"),
+      std::format("pods do not get {} of its PEM blocks, which are indented or damaged", skipped));
 }
 
 void look_at_ingress(const Place& ingress) {
@@ -438,6 +472,7 @@ constexpr Kind kinds[] = {
     {"", "PersistentVolume", warn_of_group_annotation, {}, Again::always},
     {"", "Service", look_at_service, {}, Again::always},
     {"", "ServiceAccount", look_at_account, {}, Again::never},
+    {"certificates.k8s.io", "ClusterTrustBundle", warn_of_skipped_anchors, {}, Again::always},
     {"networking.k8s.io", "Ingress", look_at_ingress, {}, Again::never},
 };
 

@@ -21,7 +21,13 @@ constexpr std::uint64_t inode_bytes = 1024;
 
 /// A volume may have one key many times over: it must not fill the server's memory.
 struct Files {
-  Result<> add(std::string path, std::string_view content, unsigned mode) {
+  Result<> add(std::string_view given_path, std::string_view content, unsigned mode) {
+    std::vector<std::string_view> names = split(given_path, '/');
+    std::erase_if(names, [](std::string_view name) { return name.empty() || name == "."; });
+    std::string path = join(names, "/");
+    if (path.empty() || path.starts_with(".."))
+      return fail(ErrorCode::invalid,
+                  std::format("\"{}\" is no valid path for a file", given_path));
     bytes += path.size() + content.size() + file_overhead_bytes;
     if (bytes > files_bytes_max) {
       return fail(ErrorCode::too_large,
@@ -35,6 +41,21 @@ struct Files {
   /// By fieldPath. Many files may hold all labels, which have to be formatted and sorted.
   std::map<std::string_view, std::string> fields;
 };
+
+Result<> check_nesting(const std::vector<VolumeFile>& files) {
+  std::set<std::string_view> paths;
+  for (const VolumeFile& file : files) paths.insert(file.path);
+  for (const std::string_view path : paths) {
+    const std::string folder = std::format("{}/", path);
+    if (const auto inside = paths.lower_bound(folder);
+        inside != paths.end() && inside->starts_with(folder)) {
+      return fail(
+          ErrorCode::invalid,
+          std::format("\"{}\" is a file, so it cannot be the folder of \"{}\"", path, *inside));
+    }
+  }
+  return {};
+}
 
 /// The parts of a volume: itself, or the sources of a projected one.
 std::vector<const json::Value*> parts_of(const json::Value& volume) {
@@ -244,6 +265,7 @@ Result<std::vector<VolumeFile>> files_of(const json::Value& volume, const PodFac
                   "a source of this projected volume is not supported by this node");
     }
   }
+  TRY(check_nesting(files.all));
   return std::move(files.all);
 }
 

@@ -88,6 +88,9 @@ void check_trust_anchors(const Scope& spec) {
   };
   const std::vector<pki::PemBlock> blocks = pki::read_pem(spec.text("trustBundle"));
   if (blocks.empty()) refuse("at least one trust anchor must be provided");
+  // Also one that is indented or damaged, and so is no block.
+  if (spec.text("trustBundle").contains("PRIVATE KEY-----"))
+    refuse("has a private key, which every service account could read");
   std::map<BytesView, std::size_t> first_places;
   for (std::size_t i = 0; i < blocks.size(); ++i) {
     if (const std::string why = objection_to_anchor(blocks[i]); !why.empty()) {
@@ -124,7 +127,7 @@ void check_signer_name(const Scope& spec) {
   if (!spec.require("signerName")) return;
   const std::string_view name = spec.text("signerName");
   const std::size_t slash = name.find('/');
-  if (slash == name.npos || name.find('/', slash + 1) != name.npos) {
+  if (slash == std::string_view::npos || name.find('/', slash + 1) != std::string_view::npos) {
     spec.add(invalid(path, name,
                      "must be a fully qualified domain and path of the form "
                      "'example.com/signer-name'"));

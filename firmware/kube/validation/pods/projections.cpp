@@ -13,7 +13,7 @@ namespace {
 /// "example.com/signer" of "example.com:signer:name".
 std::string signer_of_bundle(std::string_view name) {
   const std::size_t end = name.rfind(':');
-  std::string signer(name.substr(0, end == name.npos ? 0 : end));
+  std::string signer(name.substr(0, end == std::string_view::npos ? 0 : end));
   std::ranges::replace(signer, ':', '/');
   return signer;
 }

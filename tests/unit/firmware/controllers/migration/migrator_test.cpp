@@ -216,6 +216,8 @@ TEST_F(MigratorTest, fails_for_an_unknown_resource_but_waits_for_a_group_that_do
     return head.path == "/apis/apps/v1" ? 503 : 0;
   };
   start();
+  loop.run_for(50s);
+  EXPECT_EQ(conditions_of(migration("unknown")), "") << "its definition may still come";
   ASSERT_TRUE(reaches("Failed", "unknown"));
   loop.run_for(1min);
   EXPECT_EQ(conditions_of(migration("silent")), "Running=True(MigrationRunning)");
