@@ -310,7 +310,7 @@ KINDS = {
 
 def test_api_resources(t):
     rows = [line.split() for line in t.kubectl("api-resources", "--no-headers").out.splitlines()]
-    rows = [row for row in rows if "metrics.k8s.io/v1beta1" not in row]  # nodes and pods once more
+    rows = [row for row in rows if "metrics.k8s.io/v1" not in row]  # nodes and pods once more
     found = {row[0]: row[-1] for row in rows}
     assert {k: found.get(k) for k in KINDS} == KINDS, found
     short = {row[0]: row[1] for row in rows}

@@ -271,7 +271,7 @@ def test_an_ephemeral_claim_is_made_when_a_claim_of_its_name_is_gone(t):
           pod("p", "true", restartPolicy="Never", container={"volumeMounts": [{"name": "v", "mountPath": "/v"}]},
               volumes=[{"name": "v", "ephemeral": {"volumeClaimTemplate": template}}]))
     t.eventually("the pod waits", lambda: "not created for pod" in events(t, name_space, "p"), TIMEOUT)
-    t.kubectl("delete", "pvc", "p-v", "-n", name_space)
+    t.kubectl("delete", "pvc", "p-v", "-n", name_space, "--wait=false")  # kubectl may take the new claim for the old one
     wait_phase(t, name_space, "p", "Succeeded")
 
 

@@ -45,7 +45,8 @@ class Checkout:
         self.cache.mkdir()
         for folder in ("tools", "config"):
             shutil.copytree(ROOT / folder, self.root / folder)
-        for path in ("tests/functional/run.py", "tests/functional/harness.py", "firmware/apiserver/version.h", ".gitignore"):
+        for path in ("tests/functional/run.py", "tests/functional/harness.py", "firmware/apiserver/version.h", "firmware/kube/version.h",
+                     ".gitignore"):
             (self.root / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / path, self.root / path)
         (self.root / "build").mkdir()
