@@ -403,6 +403,12 @@ Task<ProvisioningService::Document> ProvisioningService::remove(Asked asked) {
   const etcd::MemberId id = found->id;
   if (etcd_.member == nullptr) CO_TRY(co_await member_boards());
   auto removed = co_await etcd_.cluster.member_remove({.id = id});
+  if (!removed && etcd_.member == nullptr) {
+    // The request may have gone to that very member, which stops before it answers.
+    auto left = co_await members();
+    if (left && !std::ranges::contains(*left, id, &etcd::MemberInfo::id))
+      removed = etcd::MemberRemoveResponse{.members = std::move(*left)};
+  }
   if (!removed) co_return std::unexpected(from_etcd(removed.error()));
   log_.info("removed a member", LogField("board", asked.board), LogField("member", hex(id)),
             LogField("user", asked.user));
