@@ -322,6 +322,7 @@ void Appliance::announce_name(const std::string& name,
           .link = each.link, .interface = each.name, .hostname = name, .conflict = {}};
       options.conflict = [this, name](const boards::Ip& other) { return name_taken(name, other); };
       options.draw = [this] { return static_cast<std::uint32_t>(machine_.world().entropy.next()); };
+      options.denies_other_types = true;
       auto opened = boards::MdnsResponder::open(std::move(options), loop_);
       if (!opened) {
         log_.warn("no name in .local", LogField("error", opened.error().to_string()));

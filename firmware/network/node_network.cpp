@@ -46,8 +46,10 @@ DnsServer::Options dns_options(const Options& options) {
   auto zones = kube::ForwardZones::parse(options.dns_forward_zones, options.cluster_domain);
   auto hosts = kube::FixedHosts::parse(options.dns_hosts, options.cluster_domain);
   CHECK(zones && hosts);  // the configuration was checked before the start
+  const auto ipv4 = std::ranges::find_if(options.node_ips,
+                                         [](const std::string& ip) { return !ip.contains(':'); });
   return {options.cluster_domain, options.resolv_conf, options.dns_queries_per_second,
-          std::move(*zones), std::move(*hosts)};
+          std::move(*zones),      std::move(*hosts),   ipv4 == options.node_ips.end() ? "" : *ipv4};
 }
 
 Task<Result<>> wait_for(async::Oneshot<void> done) {

@@ -12,15 +12,18 @@ from managed_lab import Machines, Operator, Place
 from netlab import inside, ip
 
 PLACE, CLUSTER, LONG = Place(4, ("nft",)), False, True
+NSEC = 47
 
 
 def addresses_in(answer: bytes, at: int) -> list[str]:
     """`at`: where the records begin. Their names are pointers to the question's."""
-    found = []
+    found, kind = [], None
     while at < len(answer):
         _name, kind, _class, _ttl, size = struct.unpack_from("!HHHIH", answer, at)
         at += 12 + size
-        found.append(socket.inet_ntop({1: socket.AF_INET, 28: socket.AF_INET6}[kind], answer[at - size:at]))
+        if kind != NSEC:
+            found.append(socket.inet_ntop({1: socket.AF_INET, 28: socket.AF_INET6}[kind], answer[at - size:at]))
+    assert kind == NSEC, "without it, a Mac waits for the other family"
     return found
 
 

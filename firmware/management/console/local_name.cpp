@@ -130,7 +130,8 @@ Result<> LocalName::open_responder(const boards::Link& link) {
       .hostname = local_hostname(claim_.number),
       .conflict = [this](const Ip& other) { return !std::ranges::contains(own_, other, ip_of); },
       .draw = [this] { return static_cast<std::uint32_t>(entropy_.next()); },
-      .takes_unicast_queries = false};
+      .takes_unicast_queries = false,
+      .denies_other_types = true};
   responder_ = TRY(boards::MdnsResponder::open(std::move(options), loop_));
   return {};
 }

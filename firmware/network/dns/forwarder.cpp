@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firmware/network/dns/multicast_query.h"
 #include "platform/async/child_scope.h"
 #include "platform/base/text.h"
 #include "platform/dns/framed_stream.h"
@@ -21,6 +22,8 @@ constexpr std::size_t answer_bytes_max = 16 * 1024;
 constexpr std::size_t records_max = 512;
 /// A server that has just truncated an answer has it in its cache, and repeats it at once.
 constexpr Duration edns_retry_timeout = Milliseconds(500);
+/// A device on Wi-Fi may sleep for some hundred milliseconds.
+constexpr Duration device_timeout = Milliseconds(1200);
 
 bool is_conclusive(const Message& answer) {
   return answer.rcode == Rcode::no_error || answer.rcode == Rcode::name_error;
@@ -122,12 +125,28 @@ Task<Result<Message>> Forwarder::ask(Message query) {
   ours.questions = {{.name = lower(query.questions[0].name), .type = query.questions[0].type}};
   if (query.edns) ours.edns = dns::Edns{.dnssec_ok = wants_dnssec(query)};
   const MonotonicTime began = world_.clock.now();
-  auto answer = co_await ask_in_turn(std::move(ours));
+  auto answer = co_await ask_servers_and_devices(std::move(ours));
   seconds_.observe(std::chrono::duration<double>(world_.clock.now() - began).count());
   if (answer) cache_.put(key, *answer, world_.clock.now());
   cache_bytes_.set(static_cast<double>(cache_.bytes()));
   for (async::Oneshot<Message>& other : exchange->second) other.set(answer);
   exchanges_.erase(exchange);
+  co_return answer;
+}
+
+Task<Result<Message>> Forwarder::ask_servers_and_devices(Message query) {
+  const dns::Question question = query.questions.front();
+  if (lan_address_.empty() || !MulticastQuery::applies_to(question) ||
+      zones_.find(question.name) != nullptr)
+    co_return co_await ask_in_turn(std::move(query));
+  const MonotonicTime deadline = world_.clock.now() + device_timeout;
+  MulticastQuery devices(datagrams_, lan_address_, question,
+                         static_cast<std::uint16_t>(world_.entropy.next()));
+  auto answer = co_await ask_in_turn(std::move(query));
+  const bool is_known = answer && answer->rcode == Rcode::no_error &&
+                        (!answer->answers.empty() || question.type == dns::Type::aaaa);
+  if (is_known) co_return answer;
+  if (auto found = co_await devices.answer(&world_.clock, deadline)) co_return std::move(*found);
   co_return answer;
 }
 

@@ -9,6 +9,8 @@
 // Some routers drop or refuse EDNS. So a query has it only if the client's has it or the answer
 // needs the room, and is repeated without it after silence, FORMERR or NOTIMP.
 //
+// A name in .local that no server knows may be a device's, and is asked for by multicast.
+//
 // Loop thread only; outlives its calls, which must all be in one scope.
 
 #include <map>
@@ -38,6 +40,9 @@ class Forwarder {
   /// Name servers at these addresses are this server itself, and are never asked.
   void set_own_addresses(std::vector<std::string> ips);
 
+  /// The node's IPv4 address in the LAN. Without one, no device is asked.
+  void set_lan_address(std::string ip) { lan_address_ = std::move(ip); }
+
   /// Of `query` its one question counts, and its bits for DNSSEC.
   std::optional<dns::Message> cached(const dns::Message& query);
   /// Fails when no server answers, and with `exhausted` when too many exchanges are under way.
@@ -53,6 +58,7 @@ class Forwarder {
   bool is_own(const os::Address& server) const;
   /// The one that answered last comes first.
   std::vector<os::Address>& servers_for(std::string_view name);
+  Task<Result<dns::Message>> ask_servers_and_devices(dns::Message query);
   Task<Result<dns::Message>> ask_in_turn(dns::Message query);
   Task<void> attempt(os::Address server, dns::Message query, async::Channel<Outcome>* outcomes);
   Task<Result<dns::Message>> ask_server(os::Address server, dns::Message query);
@@ -65,6 +71,7 @@ class Forwarder {
   os::Datagrams& datagrams_;
   Logger logger_;
   std::vector<std::string> own_addresses_;
+  std::string lan_address_;
   std::optional<std::vector<std::string>> listed_servers_;  // in the order of the file
   std::vector<os::Address> default_servers_;
   MonotonicTime refresh_at_;

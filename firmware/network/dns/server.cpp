@@ -125,7 +125,9 @@ DnsServer::DnsServer(const Options& options, Cluster cluster, os::World world,
            .connections = {16, 64}},
       forwarder_(options.resolv_conf, options.forward_zones, world, datagrams, metrics),
       dropped_strangers_(dropped(metrics, "stranger")),
-      dropped_over_limit_(dropped(metrics, "limit")) {}
+      dropped_over_limit_(dropped(metrics, "limit")) {
+  forwarder_.set_lan_address(options.lan_address);
+}
 
 void DnsServer::listen_at(std::vector<std::string> ips, std::uint16_t port) {
   if (ips != pods_.wanted) forwarder_.set_own_addresses(ips);

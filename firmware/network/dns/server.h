@@ -31,6 +31,7 @@ class DnsServer {
     int queries_per_second = 2000;  // of one client
     kube::ForwardZones forward_zones = {};
     kube::FixedHosts hosts = {};
+    std::string lan_address = {};  // see Forwarder::set_lan_address()
   };
   /// The stores must be empty: they get indexes.
   struct Cluster {

@@ -7,6 +7,10 @@ namespace tripod::boards {
 std::optional<Bytes> MdnsAnswers::announcement(MonotonicTime now) {
   if (addresses_.empty()) return std::nullopt;
   told_at_ = now;
+  return records();
+}
+
+Bytes MdnsAnswers::records() const {
   return encode_mdns({.name = name_,
                       .addresses = addresses_,
                       .legacy_id = {},
@@ -34,6 +38,10 @@ std::optional<MdnsAnswers::Answer> MdnsAnswers::answer(const MdnsMessage& questi
   // Section 7.1. The peers of a name with an owner would take silence for a failure.
   if (!owner_ && question.proposed.empty() && std::ranges::all_of(addresses_, is_known))
     return std::nullopt;
+  // Section 5.4. The peers of a name with an owner need to hear an answer to each query.
+  const Duration cached_for = owner_ ? pause : std::chrono::seconds(30);
+  if (asked->wants_unicast && question.proposed.empty() && told_at_ && now - *told_at_ < cached_for)
+    return Answer{.message = records(), .to_everyone = false};
   const Duration least = question.proposed.empty() ? pause : pause / 4;  // a probe cannot wait
   if (told_at_ && now - *told_at_ < least) return std::nullopt;  // who asks has just heard it
   return Answer{.message = *announcement(now), .to_everyone = true};

@@ -35,6 +35,8 @@ class MdnsAnswers {
   std::vector<Ip> conflicts(const MdnsMessage& answer) const;
 
  private:
+  Bytes records() const;
+
   std::string name_;
   bool denies_other_types_;
   std::vector<Ip> addresses_;

@@ -66,7 +66,9 @@ std::optional<MdnsMessage> decode_mdns(BytesView bytes) {
   MdnsMessage message{.id = whole->id, .response = whole->response, .questions = {}, .records = {}};
   for (const dns::Question& question : whole->questions) {
     auto& questions = asks_for_addresses(question) ? message.questions : message.other_questions;
-    questions.push_back({.name = lower(question.name), .type = question.type});
+    questions.push_back({.name = lower(question.name),
+                         .type = question.type,
+                         .wants_unicast = (question.klass & top_bit) != 0});
   }
   // A known answer counts only during the first half of its life (section 7.1).
   if (!whole->response)

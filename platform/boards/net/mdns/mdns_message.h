@@ -29,6 +29,7 @@ struct MdnsMessage {
   struct Question {
     std::string name;  // lower case, without the last dot: "board-1.local"
     DnsType type = DnsType::any;
+    bool wants_unicast = false;  // section 5.4
   };
   std::vector<Question> questions;  // for addresses
   struct Record {

@@ -201,9 +201,10 @@ bool MdnsResponder::receive(int socket) {
   if (message->response) return true;
   if (options_.denies_other_types)
     std::ranges::move(message->other_questions, std::back_inserter(message->questions));
+  std::set<std::string_view> handled;
   for (const MdnsMessage::Question& question : message->questions) {
     const auto found = names_.find(question.name);
-    if (found == names_.end()) continue;
+    if (found == names_.end() || !handled.insert(question.name).second) continue;
     Name& name = found->second;
     if (!name.probe.owns_name()) {
       if (message->proposed.empty()) name.probe.on_query(loop_.now());

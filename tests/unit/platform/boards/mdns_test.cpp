@@ -118,6 +118,19 @@ TEST_F(Asked, everybody_is_told_once_a_second_however_many_ask) {
   EXPECT_FALSE(answers.answer(question("board-2.local"), false, now + MdnsAnswers::pause));
 }
 
+TEST(Mdns, a_wish_for_unicast_is_granted_while_the_caches_are_fresh) {
+  MdnsAnswers answers("board-1.local");
+  answers.set_addresses({*parse_ip("10.0.0.1")});
+  const auto goes_to_everyone = [&](int seconds) {
+    const MonotonicTime now{std::chrono::seconds(seconds)};
+    return answers.answer(*decode_mdns(query()), false, now).value().to_everyone;
+  };
+  EXPECT_TRUE(goes_to_everyone(100));
+  EXPECT_FALSE(goes_to_everyone(100));
+  EXPECT_FALSE(goes_to_everyone(129));
+  EXPECT_TRUE(goes_to_everyone(130));
+}
+
 TEST_F(Asked, a_plain_resolver_gets_one_answer_to_one_packet) {
   ASSERT_TRUE(answers.announcement(now));
   const auto answer = answers.answer(question("board-1.local"), true, now);

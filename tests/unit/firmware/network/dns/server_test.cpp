@@ -1,5 +1,6 @@
 #include "firmware/network/dns/server.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "platform/dns/framed_stream.h"
@@ -117,7 +118,8 @@ struct DnsServerTest : testing::Test, DnsStores {
                                        "loop.lan=loop.shop.svc.cluster.local"};
   DnsServer server{{.queries_per_second = 1000,
                     .forward_zones = *kube::ForwardZones::parse(zones, "cluster.local"),
-                    .hosts = *kube::FixedHosts::parse(hosts, "cluster.local")},
+                    .hosts = *kube::FixedHosts::parse(hosts, "cluster.local"),
+                    .lan_address = gateway},
                    {services, slices, namespaces, [this] { return synced; }},
                    node.world(),
                    datagrams,
@@ -130,6 +132,35 @@ struct DnsServerTest : testing::Test, DnsStores {
   std::unique_ptr<os::DatagramSocket> upstream;
   Scope scope{node.queue()};
 };
+
+TEST_F(DnsServerTest, a_device_answers_for_a_local_name_that_no_server_knows) {
+  sim::SimHost group_host{fabric, node.queue(), "224.0.0.251"};
+  std::unique_ptr<os::DatagramSocket> device;
+  device = *datagrams.listen({"224.0.0.251", 5353}, [&](const os::Address& from, BytesView bytes) {
+    const Message query = *dns::decode(bytes);
+    Message answer = answer_to(query);
+    answer.answers[0].klass |= 0x8000U;
+    answer.answers[0].data = "\4\4\4\4";
+    if (query.questions[0].type == dns::Type::a && query.questions[0].name != "absent.local")
+      device->send(from, dns::encode(answer));
+  });
+  EXPECT_THAT(addresses("known.local"), testing::HasSubstr("1.2.3.1"));
+  respond = [](Message query) {
+    query.response = true;
+    query.rcode = Rcode::name_error;
+    return std::vector{query};
+  };
+  Message query = query_for("Lamp.local");
+  const Message found = ask(query);
+  EXPECT_THAT(text_of(found.answers), testing::HasSubstr("4.4.4.4"));
+  EXPECT_EQ(found.answers.at(0).klass, dns::class_internet);
+  query.questions[0].type = dns::Type::aaaa;
+  EXPECT_EQ(ask(query).rcode, Rcode::no_error);
+  for (const char* name : {"absent.local", "a.lamp.local", "lamp.example"})
+    EXPECT_EQ(ask(query_for(name)).rcode, Rcode::name_error) << name;
+  respond = [](const Message&) { return std::vector<Message>(); };
+  EXPECT_THAT(addresses("plug.local"), testing::HasSubstr("4.4.4.4"));
+}
 
 TEST_F(DnsServerTest, names_of_the_cluster_never_leave_it) {
   const Message answer = ask(query_for("WEB.shop.svc.cluster.local"));
