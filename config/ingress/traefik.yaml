@@ -118,6 +118,9 @@ spec:
         - {name: TRAEFIK_ENTRYPOINTS_WEB_ADDRESS, value: ":80"}
         - {name: TRAEFIK_ENTRYPOINTS_WEBSECURE_ADDRESS, value: ":443"}
         - {name: TRAEFIK_ENTRYPOINTS_WEBSECURE_HTTP_TLS, value: "true"}
+        # The default ends every upload after 60 s.
+        - {name: TRAEFIK_ENTRYPOINTS_WEB_TRANSPORT_RESPONDINGTIMEOUTS_READTIMEOUT, value: 12h}
+        - {name: TRAEFIK_ENTRYPOINTS_WEBSECURE_TRANSPORT_RESPONDINGTIMEOUTS_READTIMEOUT, value: 12h}
         - {name: TRAEFIK_ENTRYPOINTS_PING_ADDRESS, value: ":8082"}
         - {name: TRAEFIK_PING_ENTRYPOINT, value: ping}
         - {name: TRAEFIK_GLOBAL_CHECKNEWVERSION, value: "false"}

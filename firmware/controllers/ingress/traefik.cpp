@@ -74,6 +74,18 @@ bool has_shipped_daemon_set(std::span<const TraefikObject> objects) {
          json::equal(*selector, *json::find(daemon_set.wanted, "spec", "selector"));
 }
 
+void keep_read_timeouts(TraefikObject& object) {
+  if (object.resource != kube::resources::daemon_sets) return;
+  json::Value& container =
+      json::ensure_array(object.wanted, {"spec", "template", "spec", "containers"}).at(0);
+  for (json::Value& variable : json::ensure_array(container, {"env"})) {
+    const std::string_view name = json::get_string(variable, "name");
+    const std::string_view own = traefik_variable(object.stored, name);
+    if (name.ends_with("_READTIMEOUT") && !own.empty())
+      json::set(variable, {"value"}, json::Value(own));
+  }
+}
+
 void keep_external_names_off(TraefikObject& object) {
   if (traefik_variable(object.stored, traefik_external_names_variable) != "false") return;
   json::Value& container =
@@ -125,6 +137,7 @@ Result<std::vector<TraefikObject>> traefik_objects_to_apply(
   std::vector<TraefikObject> outdated;
   for (TraefikObject object : objects) {
     keep_external_names_off(object);
+    keep_read_timeouts(object);
     const bool is_foreign = is_managed_by_tool(object.stored) ||
                             (applied_revision(object) == 0 && !has_shipped_daemon_set(objects));
     if (!object.stored.is_null() && object.resource != kube::resources::namespaces && is_foreign)

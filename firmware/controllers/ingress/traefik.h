@@ -12,9 +12,9 @@ namespace tripod::controllers {
 inline constexpr std::string_view traefik_revision_annotation = "tripod.dev/ingress-revision";
 /// Raise it with each change of the manifest. During an update, a board of the earlier release
 /// then leaves the newer objects alone.
-inline constexpr int traefik_revision = 2;
+inline constexpr int traefik_revision = 3;
 
-/// The one value of the manifest that the owner may change, to "false".
+/// The owner may change this value of the manifest to "false", and the read timeouts to anything.
 inline constexpr std::string_view traefik_external_names_variable =
     "TRAEFIK_PROVIDERS_KUBERNETESINGRESS_ALLOWEXTERNALNAMESERVICES";
 /// Of the container `traefik`. Empty if it is not set.

@@ -39,7 +39,8 @@ struct TraefikTest : testing::Test {
 };
 
 TEST_F(TraefikTest, a_changed_manifest_needs_a_new_revision) {
-  const std::vector<std::string> digest_of_each_revision{"61731c17d692", "366f4c7f2e22"};
+  const std::vector<std::string> digest_of_each_revision{"61731c17d692", "366f4c7f2e22",
+                                                         "ad3b26283058"};
   std::string text;
   for (const TraefikObject& each : objects) text += json::serialize(each.wanted);
   EXPECT_EQ(std::ssize(digest_of_each_revision), traefik_revision);
@@ -110,6 +111,17 @@ TEST_F(TraefikTest, says_why_it_does_not_serve) {
   EXPECT_EQ(traefik_problem(objects), "Traefik's update has not reached all boards");
   json::set(stored("DaemonSet"), {"status", "updatedNumberScheduled"}, 3);
   EXPECT_EQ(traefik_problem(objects), "");
+}
+
+TEST_F(TraefikTest, uploads_get_hours_unless_the_owner_has_chosen_a_time) {
+  const std::string web = "TRAEFIK_ENTRYPOINTS_WEB_TRANSPORT_RESPONDINGTIMEOUTS_READTIMEOUT";
+  const std::string secure =
+      "TRAEFIK_ENTRYPOINTS_WEBSECURE_TRANSPORT_RESPONDINGTIMEOUTS_READTIMEOUT";
+  install();
+  json::set(container(), {"env"}, json::Array{json::Object{{"name", secure}, {"value", "0"}}});
+  const json::Value applied = traefik_objects_to_apply(objects)->at(0).wanted;
+  EXPECT_EQ(traefik_variable(applied, web), "12h");
+  EXPECT_EQ(traefik_variable(applied, secure), "0");
 }
 
 TEST_F(TraefikTest, external_names_stay_off_once_the_owner_has_turned_them_off) {
