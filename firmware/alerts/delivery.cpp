@@ -28,6 +28,12 @@ std::string reason_of(const http::Response& answer, const std::vector<std::strin
   return to_utf8(trim(reason).substr(0, reason_bytes_max));
 }
 
+void trust_local_ca(os::Storage& storage, Options& options, const https::Url& url) {
+  const bool is_local = url.host.ends_with(".local") || url.host.ends_with(".home.arpa");
+  if (is_local && url.tls && storage.exists(options.local_ca_file))
+    options.outgoing.trust_also(options.local_ca_file);
+}
+
 }  // namespace
 
 Task<Result<Bytes>> deliver(os::World world, WebRequest request, https::Outgoing outgoing) {
@@ -54,6 +60,7 @@ Task<Result<Bytes>> deliver(os::World world, WebRequest request, https::Outgoing
 Task<Result<>> deliver_alerts(os::World world, Options options,
                               std::vector<protocol::AlertRecord> alerts) {
   const WebRequest request = CO_TRY(webhook_request(options, alerts));
+  trust_local_ca(world.storage, options, request.url);
   options.outgoing.trust_only(options.webhook_ca_file);
   CO_TRY(co_await deliver(world, request, std::move(options.outgoing)));
   co_return Result<>{};
@@ -61,6 +68,7 @@ Task<Result<>> deliver_alerts(os::World world, Options options,
 
 Task<Result<>> deliver_heartbeat(os::World world, Options options) {
   const WebRequest request = CO_TRY(request_for(options.heartbeat_url));
+  trust_local_ca(world.storage, options, request.url);
   options.outgoing.trust_also(options.webhook_ca_file);
   const Bytes answer = CO_TRY(co_await deliver(world, request, std::move(options.outgoing)));
   if (answer != unknown_check_answer) co_return Result<>{};

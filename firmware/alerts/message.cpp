@@ -4,8 +4,10 @@
 #include <format>
 
 #include "firmware/health/checks.h"
+#include "firmware/protocol/app_report.h"
 #include "platform/base/check.h"
 #include "platform/base/encoding/utf8.h"
+#include "platform/base/text.h"
 #include "platform/json/json.h"
 
 namespace tripod::alerts {
@@ -30,11 +32,14 @@ std::string summary_of(const AlertRecord& alert) {
   const std::string_view text = check == nullptr ? "can send alerts" : check->summary;
   if (!alert.claim.empty()) return std::format("The volume {} {}", alert.claim, text);
   if (std::islower(text[0]) == 0) return std::string(text);
+  if (!alert.app.empty())
+    return std::format("The application {} {}", protocol::short_app_name(alert.app), text);
   return std::format("{} {}", alert.board.empty() ? "A board" : alert.board, text);
 }
 
 std::string description_of(const AlertRecord& alert, std::string_view separator) {
-  const std::string& subject = alert.claim.empty() ? alert.board : alert.claim;
+  std::string subject = alert.claim.empty() ? alert.board : alert.claim;
+  if (!alert.app.empty()) subject = protocol::short_app_name(alert.app);
   const std::string detail =
       std::format("{}: {}", subject.empty() ? "cluster" : subject, alert.detail);
   return std::format("{}{}", detail,
@@ -64,12 +69,19 @@ json::Object form(const AlertRecord& alert) {
     labels["namespace"] = alert.claim.substr(0, slash);
     labels["persistentvolumeclaim"] = alert.claim.substr(slash + 1);
   }
+  if (const auto parts = split(alert.app, '/'); parts.size() == 3) {
+    labels["namespace"] = parts[0];
+    labels["owner_kind"] = parts[1];
+    labels["owner_name"] = parts[2];
+  }
+  json::Object annotations{{"description", description_of(alert, ". ")},
+                           {"summary", summary_of(alert)}};
+  if (alert.is_firing() && !alert.impact.empty()) annotations["impact"] = alert.impact;
   labels["severity"] = severity_label(alert);
   const std::string mark = fingerprint(labels);
   return {{"status", alert.is_firing() ? "firing" : "resolved"},
           {"labels", std::move(labels)},
-          {"annotations", json::Object{{"description", description_of(alert, ". ")},
-                                       {"summary", summary_of(alert)}}},
+          {"annotations", std::move(annotations)},
           {"startsAt", alert.began},
           {"endsAt", alert.is_firing() ? "0001-01-01T00:00:00Z" : alert.ended},
           {"generatorURL", ""},
@@ -79,6 +91,9 @@ json::Object form(const AlertRecord& alert) {
 /// Nothing if `is_detailed` and it is too long.
 std::optional<std::string> list_alerts(Alerts alerts, bool is_detailed) {
   std::string text;
+  for (const AlertRecord& alert : alerts) {
+    if (alert.is_firing() && text.empty() && !alert.impact.empty()) text = alert.impact + "\n\n";
+  }
   for (std::size_t i = 0; i < alerts.size(); ++i) {
     const AlertRecord& alert = alerts[i];
     const std::string entry = std::format(

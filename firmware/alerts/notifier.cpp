@@ -7,6 +7,7 @@
 #include "firmware/alerts/delivery.h"
 #include "platform/async/sync.h"
 #include "platform/base/text.h"
+#include "platform/https/connect.h"
 #include "platform/tls/common_name.h"
 
 namespace tripod::alerts {
@@ -56,7 +57,8 @@ Notifier::Notifier(os::World world, std::string file, std::function<void()> on_r
     : world_(world),
       file_(std::move(file)),
       on_records_(std::move(on_records)),
-      log_(world.log, "alerts") {
+      log_(world.log, "alerts"),
+      addresses_(world, file_ + ".addresses") {
   tracker_.merge(read_records(world.storage, file_), world.clock.wall_now());
 }
 
@@ -96,6 +98,7 @@ Task<void> Notifier::merge(Records sent) {
 
 Task<void> Notifier::notify(const health::ClusterFacts* facts, const health::Problems* problems,
                             Duties duties) {
+  co_await learn_addresses(facts);
   health::Problems tracked = *problems;
   if (has_labels(options_))
     std::ranges::move(aliases_of(*facts, *problems, tracker_.records()),
@@ -113,6 +116,25 @@ Task<void> Notifier::notify(const health::ClusterFacts* facts, const health::Pro
   } else if (world_.clock.now() + interval() > next_heartbeat_) {  // the next round would be late
     std::ignore = co_await send_heartbeat();
   }
+}
+
+Task<void> Notifier::learn_addresses(const health::ClusterFacts* facts) {
+  std::vector<std::string> hosts;
+  for (const std::string& text : {options_.webhook, options_.heartbeat_url}) {
+    auto request = request_for(text);
+    if (!request) continue;
+    // Only the route's first host is wanted, which may be a proxy.
+    request->url.tls = false;
+    if (const auto route = https::route_to(world_, options_.outgoing, request->url, nullptr))
+      hosts.push_back(route->host);
+  }
+  if (const protocol::AppReport* apps = facts->apps()) {
+    for (const protocol::HostedServer& server : apps->servers) {
+      if (!server.addresses.empty()) addresses_.set_local(server.host, server.addresses);
+    }
+  }
+  for (const std::string& host : hosts) co_await addresses_.refresh(host);
+  co_await addresses_.save(std::move(hosts));
 }
 
 Task<void> Notifier::send_now(health::Problem problem) {
@@ -142,7 +164,7 @@ Task<void> Notifier::send_due(Records alerts) {
 }
 
 Task<Result<>> Notifier::send(Records alerts) {
-  const Result<> answer = co_await deliver_alerts(world_, options_, alerts);
+  const Result<> answer = co_await deliver_alerts(addresses_.world(), options_, alerts);
   if (!answer) {
     if (answer.error() == ErrorCode::cancelled) co_return std::unexpected(answer.error());
     failure_ = to_utf8(answer.error().message);
@@ -161,7 +183,7 @@ Task<Result<>> Notifier::send(Records alerts) {
 
 Task<Result<>> Notifier::send_heartbeat() {
   const MonotonicTime began = world_.clock.now();
-  const Result<> answer = co_await deliver_heartbeat(world_, options_);
+  const Result<> answer = co_await deliver_heartbeat(addresses_.world(), options_);
   heartbeat_failure_ = answer ? "" : to_utf8(answer.error().message);
   next_heartbeat_ = answer ? began + options_.heartbeat_interval : began;
   if (!answer) co_return std::unexpected(answer.error());

@@ -2,8 +2,10 @@
 // Sends the alerts that are due, and the heartbeat. Its owner gathers the facts, calls notify()
 // once an interval, and exchanges records with the other boards (README.md).
 //
-// The records are also in a file, which is written only when they change. Loop thread only.
+// The records and the servers' last good addresses are also in files, which are written only when
+// they change. Loop thread only.
 
+#include "firmware/alerts/known_addresses.h"
 #include "firmware/alerts/options.h"
 #include "firmware/alerts/tracker.h"
 #include "platform/async/task.h"
@@ -35,6 +37,8 @@ class Notifier {
   /// Both pointers outlive the call.
   Task<void> notify(const health::ClusterFacts* facts, const health::Problems* problems,
                     Duties duties);
+  /// Looks up the servers' names now and then, so that their addresses are known when it matters.
+  Task<void> learn_addresses(const health::ClusterFacts* facts);
   /// For a process that is about to end.
   Task<void> send_now(health::Problem problem);
   Task<Result<>> send_test(std::string board);
@@ -53,6 +57,7 @@ class Notifier {
   Logger log_;
   Options options_;
   Tracker tracker_;
+  KnownAddresses addresses_;
   std::int64_t failures_ = 0;
   std::string failure_;
   std::string heartbeat_failure_;

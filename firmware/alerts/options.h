@@ -16,6 +16,7 @@ struct Options {
   std::string heartbeat_url;
   std::chrono::milliseconds heartbeat_interval{300'000};
   https::Outgoing outgoing = {};
+  std::string local_ca_file = {};  // trusted for local names; it need not exist
 
   friend bool operator==(const Options&, const Options&) = default;
 };

@@ -28,7 +28,8 @@ const health::Check& known_check(const AlertRecord& record) {
 }
 
 bool can_observe(const health::ClusterFacts& facts, const AlertRecord& record) {
-  return health::is_observable(facts, known_check(record), {record.board, record.claim});
+  return health::is_observable(facts, known_check(record),
+                               {record.board, record.claim, record.app});
 }
 
 void append_bounded(std::string& text, const std::string& more) {
@@ -42,7 +43,9 @@ std::map<std::string, AlertRecord> alerts_of(const health::Problems& problems, W
     const AlertRecord blank{.alert = std::string(health::check_of(problem.id).name),
                             .board = problem.subject.name,
                             .claim = problem.subject.claim,
-                            .began = to_rfc3339_micro(now)};
+                            .began = to_rfc3339_micro(now),
+                            .app = problem.subject.app,
+                            .impact = to_utf8(problem.impact.substr(0, 2 * record_text_bytes_max))};
     AlertRecord& alert = alerts.try_emplace(blank.key(), blank).first->second;
     append_bounded(alert.detail, problem.text());
     if (alert.fix != problem.fix()) append_bounded(alert.fix, problem.fix());

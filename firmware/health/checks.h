@@ -62,6 +62,11 @@ enum class CheckId : std::uint8_t {
   damage_repeated,
   settings_not_applied,
   console_down,
+  // Applications
+  app_down,
+  app_degraded,
+  job_failing,
+  circular_dependency,
   // Backups
   no_backup,
   backup_old,
@@ -126,6 +131,8 @@ enum class Needs : std::uint8_t {
   nodes,
   volumes,
   claims,  // with the folders of the board that it is about
+  apps,
+  settled_app,  // it works, or its trouble is neither new nor explained by a board
 };
 
 /// How long a problem lasts before its alert fires, as a multiple of [alerts] patience. The names
@@ -138,7 +145,7 @@ struct Check {
   Severity severity;      // a problem may turn from a warning into an error
   Needs needs;
   Delay delay;
-  /// A whole sentence about the cluster, or what follows the name of a board or a volume.
+  /// A whole sentence about the cluster, or what follows the name of its subject.
   std::string_view summary;
 };
 

@@ -18,6 +18,7 @@ Problems diagnose(const ClusterFacts& facts, WallTime now) {
     check_machine(facts, board, now, found);
     check_faults(board, found);
   }
+  check_apps(facts, found);
   check_volumes(facts, found);
   check_certificates(facts, now, found);
   if (facts.is_managed) check_backups(facts, now, found);
@@ -48,6 +49,13 @@ bool is_observable(const ClusterFacts& facts, const Check& check, const Subject&
     case Needs::nodes: return facts.nodes() != nullptr && !is_server_down(board);
     case Needs::claims:
       return facts.claims() != nullptr && (board == nullptr || !board->folders.directories.empty());
+    case Needs::apps: return facts.apps() != nullptr;
+    case Needs::settled_app: {
+      if (facts.apps() == nullptr) return false;
+      const protocol::TroubledApp* app = facts.apps()->find(subject.app);
+      return app == nullptr || app->is_muted ||
+             (app->is_lasting && app->lost_node.empty() && !facts.is_in_maintenance());
+    }
     case Needs::volumes: return !reported_volumes(facts).is_null();
   }
   return false;

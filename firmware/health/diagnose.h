@@ -24,4 +24,7 @@ bool has_next_authority(const BoardFacts& board);
 /// an endpoint that is none. Empty otherwise, and if the members are no boards.
 std::string updated_etcd_servers(const ClusterFacts& facts, const BoardFacts& board);
 
+/// A phrase without the cause: "its pod keeps crashing".
+std::string describe_trouble(const protocol::TroubledApp& app);
+
 }  // namespace tripod::health

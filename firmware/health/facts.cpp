@@ -50,6 +50,13 @@ const protocol::ClaimListing* ClusterFacts::claims() const {
   return nullptr;
 }
 
+const protocol::AppReport* ClusterFacts::apps() const {
+  for (const BoardFacts& board : boards) {
+    if (board.status.server && board.status.server->apps) return &*board.status.server->apps;
+  }
+  return nullptr;
+}
+
 protocol::BackupRecord ClusterFacts::last_backup(WallTime now) const {
   return newest_record(*this, now,
                        [](const protocol::Status& status) { return status.last_backup; });

@@ -83,6 +83,8 @@ struct ClusterFacts {
   }
   /// Null if no board has listed them.
   const protocol::ClaimListing* claims() const;
+  /// Null if no board has reported them.
+  const protocol::AppReport* apps() const;
   /// A record with a date in the future counts only if there is no other.
   protocol::BackupRecord last_backup(WallTime now) const;
   /// The same, unless a backup file was made by hand since the last scheduled backup.

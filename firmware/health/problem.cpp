@@ -2,6 +2,7 @@
 
 #include <format>
 
+#include "firmware/protocol/app_report.h"
 #include "platform/json/fields.h"
 
 namespace tripod::health {
@@ -29,6 +30,7 @@ json::Object remedy_json(const Remedy& remedy) {
 
 std::string Subject::text() const {
   if (!claim.empty()) return "volume " + claim;
+  if (!app.empty()) return "application " + protocol::short_app_name(app);
   return name.empty() ? "cluster" : name;
 }
 
@@ -84,6 +86,9 @@ json::Value to_json(const Problems& problems) {
                                {"title", problem.title()},
                                {"detail", problem.message},
                                {"remedies", to_json(problem.remedies)}});
+    if (!problem.impact.empty()) json::set(all.back(), {"impact"}, json::Value(problem.impact));
+    if (!problem.subject.app.empty())
+      json::set(all.back(), {"app"}, json::Value(problem.subject.app));
   }
   return all;
 }
@@ -91,6 +96,7 @@ json::Value to_json(const Problems& problems) {
 std::string to_text(const Problems& problems) {
   std::string text;
   for (const Problem& problem : problems) {
+    if (!problem.impact.empty()) text += std::format("\n{}", problem.impact);
     text += std::format("\n{}: {}: {}\n  -> {}\n", severity_name(problem), problem.subject.text(),
                         problem.text(), problem.fix());
   }

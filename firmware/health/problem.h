@@ -10,12 +10,13 @@
 
 namespace tripod::health {
 
-/// Both are empty for the whole cluster.
+/// All are empty for the whole cluster.
 struct Subject {
   std::string name = {};   // of a board or a Node, or "kubeconfig"
   std::string claim = {};  // of a volume: "namespace/name"
+  std::string app = {};    // "namespace/Kind/name"
 
-  /// "board-1", "volume shop/db" or "cluster".
+  /// "board-1", "volume shop/db", "application shop/web" or "cluster".
   std::string text() const;
 };
 
@@ -41,6 +42,8 @@ struct Problem {
   /// What a board has reported, word for word. It may name files and commands, so the page shows it
   /// only among the technical details.
   std::string cause = {};
+  /// Of a dead board: a line on the applications that are down, and one on those that have moved.
+  std::string impact = {};
 
   bool is_error() const { return severity == Severity::error; }
   /// A heading with the subject.

@@ -152,6 +152,37 @@ Remedy finish_rotation() {
   return ready_to_run(protocol::RotateCertificates{.finish = true}, "finish the rotation");
 }
 
+Remedy show_app(const std::string& app) {
+  return ready_to_run(protocol::ShowApps{.app = app}, "look at its pods, events and logs");
+}
+
+Remedy restart_app(const std::string& app) {
+  return ready_to_run(protocol::RestartApp{{.app = app}}, "restart it");
+}
+
+Remedy stop_app(const std::string& app) {
+  return ready_to_run(protocol::StopApp{{.app = app}}, "stop it");
+}
+
+Remedy start_app(const std::string& app) {
+  return ready_to_run(protocol::StartApp{{.app = app}}, "start it");
+}
+
+Remedy change_tag(const std::string& app, const std::string& tag, const std::string& container) {
+  const protocol::ChangeTag request{
+      {.app = app}, tag.empty() ? "TAG" : tag, unless_empty(container)};
+  return tag.empty() ? with_placeholder(request, "change the tag")
+                     : ready_to_run(request, "go back to " + tag);
+}
+
+Remedy delete_claim(const std::string& claim) {
+  return ready_to_run(protocol::DeleteClaim{.claim = claim}, "delete the claim " + claim);
+}
+
+Remedy accept_dependency(const std::string& app) {
+  return ready_to_run(protocol::AcceptRisk{app, "dependency"}, "accept that");
+}
+
 Remedy back_up_now() {
   return ready_to_run(protocol::MakeBackup{.now = true}, "back up now");
 }

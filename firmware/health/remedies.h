@@ -63,6 +63,17 @@ Remedy replace_local_ca();
 Remedy rotate_authorities();
 Remedy finish_rotation();
 
+/// `app`: "namespace/Kind/name".
+Remedy show_app(const std::string& app);
+Remedy restart_app(const std::string& app);
+Remedy stop_app(const std::string& app);
+Remedy start_app(const std::string& app);
+/// Without a `tag`, the owner has to choose one.
+Remedy change_tag(const std::string& app, const std::string& tag = "",
+                  const std::string& container = "");
+Remedy delete_claim(const std::string& claim);
+Remedy accept_dependency(const std::string& app);
+
 Remedy back_up_now();
 Remedy back_up_to_file();
 Remedy list_volumes();

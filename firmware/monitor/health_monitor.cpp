@@ -2,8 +2,10 @@
 
 #include "firmware/admin/boards/cluster_facts.h"
 #include "firmware/admin/boards/connection_pool.h"
+#include "firmware/alerts/formats.h"
 #include "firmware/alerts/notifier.h"
 #include "firmware/claims/volumes/inventory.h"
+#include "firmware/kube/ingress/local_hosts.h"
 #include "firmware/management/diagnostics/status.h"
 #include "firmware/management/monitor/json_lines.h"
 #include "firmware/monitor/console_sync.h"
@@ -104,7 +106,7 @@ class Monitor {
   Task<management::ConsoleFacts> check_health(const node::Config* config, MonitorRequest request);
   Task<void> send_alerts(const health::ClusterFacts* facts, const health::Problems* problems,
                          std::string own_name);
-  Task<protocol::AlertsReport> test_alerts(const node::Config* config);
+  Task<protocol::AlertsReport> test_alerts(const node::Config* config, protocol::Status status);
   void report(std::optional<MonitorAnswer> answer = {});
   void report_while_busy();
 
@@ -151,7 +153,7 @@ Task<void> Monitor::serve(MonitorRequest request) {
   co_await notifier_.merge(request.status.alerts->records);
   MonitorAnswer answer{.id = request.id};
   if (request.task == management::MonitorTask::test_alerts) {
-    answer.test_outcome = co_await test_alerts(&*config);
+    answer.test_outcome = co_await test_alerts(&*config, std::move(request.status));
   } else {
     answer.console = co_await check_health(&*config, std::move(request));
   }
@@ -193,7 +195,16 @@ Task<void> Monitor::send_alerts(const health::ClusterFacts* facts, const health:
   co_await notifier_.notify(facts, problems, duties);
 }
 
-Task<protocol::AlertsReport> Monitor::test_alerts(const node::Config* config) {
+Task<protocol::AlertsReport> Monitor::test_alerts(const node::Config* config,
+                                                  protocol::Status status) {
+  // The leader knows the address of a local name, and the setting may be newer than the last round.
+  if (const auto webhook = alerts::request_for(config->alerts.webhook);
+      webhook && kube::local_zone_of(webhook->url.host) != kube::LocalZone::none) {
+    co_await use_board_certificate(&context_, config);
+    const health::ClusterFacts facts =
+        facts_of(co_await survey_for_monitor(&context_, config, std::move(status), hosts_));
+    co_await notifier_.learn_addresses(&facts);
+  }
   const auto failure_of = [](const Result<>& sent) {
     return sent ? "" : to_utf8(sent.error().message);
   };

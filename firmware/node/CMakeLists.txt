@@ -13,7 +13,7 @@ tripod_library(node COLD
     balancing/leader_placement.cpp balancing/lifetime_support.cpp
     components/component_config.cpp components/elected_component.cpp components/flag_table.cpp components/flags.cpp
     containment/containment.cpp containment/crash_history.cpp damage/damage_record.cpp damage/damage_recorder.cpp
-    health/claim_listing.cpp health/server_health.cpp health/standalone_monitor.cpp
+    health/app_monitor.cpp health/claim_listing.cpp health/server_health.cpp health/standalone_monitor.cpp
     check_files.cpp common_names.cpp etcd_prefix.cpp external_etcd.cpp failover.cpp member_status.cpp role_label.cpp
     credentials.cpp local_http.cpp node.cpp pod_role.cpp probes.cpp settings.cpp shares.cpp vitals.cpp
     server_process.cpp worker_link.cpp provisioning/board_records.cpp provisioning/service_workers.cpp

@@ -485,7 +485,8 @@ Task<Result<>> Node::start_apiserver() {
   CO_TRY(co_await p.api->start());
   if (p.remote_etcd && !p.config.supervisor_token.empty())
     p.components.spawn(record_own_role(p.store, &p.config, p.board_api.get(), &p.world.clock));
-  p.server_health.use_api(own);
+  p.server_health.use_api(own, p.config);
+  p.components.spawn(p.server_health.scan_apps());
   p.components.spawn(p.server_health.run());
   co_return serve_updates(*p.api);
 }

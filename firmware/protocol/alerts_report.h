@@ -19,11 +19,13 @@ struct AlertRecord {
   std::string receiver = {};  // a short hash of the webhook that has got it
   std::int64_t episodes = 1;  // how often it has fired, with less than a day in between
   std::int64_t sequence = 0;  // of two records of one problem, the higher one counts
+  std::string app = {};
+  std::string impact = {};
 
   bool is_firing() const { return ended.empty(); }
   /// "BoardGone/board-3"
   std::string key() const {
-    return alert + "/" + board + (board.empty() || claim.empty() ? "" : "/") + claim;
+    return alert + "/" + board + (board.empty() || claim.empty() ? "" : "/") + claim + app;
   }
 
   static void fields(auto& self, auto visit) {
@@ -39,6 +41,8 @@ struct AlertRecord {
     visit("receiver", self.receiver);
     visit("episodes", self.episodes);
     visit("sequence", self.sequence);
+    visit("app", self.app, json::Empty::omitted);
+    visit("impact", self.impact, json::Empty::omitted);
   }
 };
 

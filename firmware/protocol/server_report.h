@@ -1,6 +1,7 @@
 #pragma once
 // The answer to GET /facts on the local port: what only a running server knows of its health.
 
+#include "firmware/protocol/app_report.h"
 #include "firmware/protocol/claims.h"
 #include "platform/base/encoding/utf8.h"
 #include "platform/base/log.h"
@@ -63,6 +64,7 @@ struct ServerReport {
   /// The Nodes that are not ready or are cordoned. Only the leader lists them.
   std::optional<std::vector<NodeReport>> nodes = {};
   std::optional<ClaimListing> claims = {};           // also only of the leader
+  std::optional<AppReport> apps = {};                // the same; none from release 0.4.0
   std::optional<UnreadableObjects> unreadable = {};  // none before the first scan
   std::vector<std::string> gaps = {};                // what it has failed to find out, and why
 
@@ -72,6 +74,7 @@ struct ServerReport {
     visit("faults", self.faults);
     visit("nodes", self.nodes, json::Empty::omitted);
     visit("claims", self.claims, json::Empty::omitted);
+    visit("apps", self.apps, json::Empty::omitted);
     visit("unreadable", self.unreadable, json::Empty::omitted);
     visit("gaps", self.gaps);
   }

@@ -120,7 +120,8 @@ ROOMS = {
     "firmware/claims": ("objects", "volumes"),
     "firmware/migration": ("objects", "storage.h", "report.h", "classify.h", "dependencies.h", "check.h", "checks", ".", "transfer", "folder",
                            "export", "import"),
-    "firmware/operations": ("operations.h", "provisioning", "apps", "cluster", "volumes", "settings", "setup", "deploy", "updates", "status", "."),
+    "firmware/operations": ("operations.h", "provisioning", "apps", "cluster", "volumes", "settings", "setup", "deploy", "app_control", "updates",
+                            "status", "."),
     "firmware/kube": (".", "diagnostics", "nodes", "pods", "volumes", "ingress", "values", "match", "schema", "structural", "cel", "decode", "protobuf", "patch", "fields", "defaults", "quota",
                       "validation", "openapi",
                       "bootstrap", "dns", "client"),
@@ -128,7 +129,9 @@ ROOMS = {
 
 # Deciding code: files -> the only places they may include from.
 PURE = [(r"firmware/etcd/raft/(?!log_store/|codec|packing)", ("firmware/etcd/raft/", "platform/base/")),
-        (r"firmware/health/", ("firmware/health/", "firmware/protocol/", "firmware/kube/values/", "platform/base/", "platform/json/"))]
+        (r"firmware/health/apps/", ("firmware/health/", "firmware/protocol/", "firmware/kube/object.h", "firmware/kube/client/resource.h",
+                                    "firmware/kube/ingress/", "firmware/kube/match/", "firmware/kube/values/", "platform/base/", "platform/json/")),
+        (r"firmware/health/(?!apps/)", ("firmware/health/", "firmware/protocol/", "firmware/kube/values/", "platform/base/", "platform/json/"))]
 
 # library -> (headers, folders that wrap it)
 LIBRARIES = {

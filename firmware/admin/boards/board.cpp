@@ -106,6 +106,7 @@ void forget_control_plane(protocol::Status& status) {
   if (!status.server) return;
   status.server->nodes.reset();
   status.server->claims.reset();
+  status.server->apps.reset();
   status.server->holds_virtual_ip = false;
 }
 

@@ -3,6 +3,7 @@
 #include "firmware/protocol/faults.h"
 
 #include "firmware/health/rules/rules.h"
+#include "firmware/protocol/requests/apps.h"
 #include "platform/base/check.h"
 
 namespace tripod::health {
@@ -83,6 +84,26 @@ Remedy remedy_of(const FaultRule& rule, const std::string& board) {
   return remedy::external(std::string(rule.external_command), "look it up").after(advice);
 }
 
+/// The board's own listeners report with an item. Without one, the controller has found a mistake
+/// in an Ingress, for which the board is not to blame.
+Problem unserved_name(const std::string& board, const protocol::FaultReport& fault,
+                      const FaultRule& rule) {
+  if (!fault.item.empty())
+    return with_cause({CheckId::local_name_not_served,
+                       {board},
+                       board + " cannot answer for the name of an application",
+                       {remedy_of(rule, board)}},
+                      fault.item + ": " + fault.detail);
+  return {CheckId::local_name_not_served,
+          {board},
+          "an Ingress has a name that cannot be reached",
+          {remedy::ready_to_run(protocol::ShowApps{}, "see which application it is"),
+           remedy::advice("deploy it with the class of an ingress controller that runs, such as "
+                          "traefik, or give the Service on port 53 an address of its own")},
+          Severity::warning,
+          fault.detail};
+}
+
 Problem problem_of(const std::string& board, const protocol::FaultReport& fault) {
   const auto* rule = std::ranges::find(fault_rules, fault.id,
                                        [](const FaultRule& each) { return each.fault.name; });
@@ -95,6 +116,7 @@ Problem problem_of(const std::string& board, const protocol::FaultReport& fault)
   }
   const Check* check = find_check(fault.id);
   CHECK(check != nullptr, fault.id);
+  if (check->id == CheckId::local_name_not_served) return unserved_name(board, fault, *rule);
   return with_cause(
       {check->id, {board}, std::format("it {}", check->summary), {remedy_of(*rule, board)}},
       (fault.item.empty() ? "" : fault.item + ": ") + fault.detail);

@@ -21,6 +21,8 @@ void check_volumes(const ClusterFacts& facts, Problems& found);
 void check_certificates(const ClusterFacts& facts, WallTime now, Problems& found);
 void check_backups(const ClusterFacts& facts, WallTime now, Problems& found);
 void check_claims(const ClusterFacts& facts, WallTime now, Problems& found);
+/// After the boards' checks: it adds the impact to the problems of dead boards.
+void check_apps(const ClusterFacts& facts, Problems& found);
 void check_releases(const ClusterFacts& facts, WallTime now, Problems& found);
 void check_settings(const ClusterFacts& facts, Problems& found);
 

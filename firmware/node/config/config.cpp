@@ -51,6 +51,7 @@ void share_outgoing(Config& config) {
   config.outgoing.trust_also(config.outgoing_ca_file);
   config.apiserver.options.outgoing = config.outgoing;
   config.alerts.outgoing = config.outgoing;
+  config.alerts.local_ca_file = config.data_dir + "/pki/" + pki::local_certificate_file;
   config.backup.outgoing = config.outgoing;
 }
 

@@ -48,7 +48,8 @@ Task<Result<protocol::ClaimListing>> list_claims(kube::Client* api, const json::
 ServerHealth::ServerHealth(os::World world, metrics::Registry& metrics)
     : world_(world), metrics_(metrics), started_at_(world.clock.now()) {}
 
-void ServerHealth::use_api(http::Transport& transport) {
+void ServerHealth::use_api(http::Transport& transport, const Config& config) {
+  apps_.emplace(world_, config, transport);
   using Options = kube::Client::Options;
   // The supervisor waits three seconds for a report.
   nodes_api_.emplace(transport, world_.clock,
@@ -102,6 +103,9 @@ Task<protocol::ServerReport> ServerHealth::report(Roles roles) {
   const auto claims = co_await list_claims(&*nodes_api_, &*list);
   if (claims) report.claims = *claims;
   if (!claims) report.gaps.push_back("the claims cannot be listed: " + claims.error().message);
+  auto apps = co_await apps_->report();
+  if (apps) report.apps = std::move(*apps);
+  if (!apps) report.gaps.push_back("the applications cannot be listed: " + apps.error().message);
   co_return report;
 }
 

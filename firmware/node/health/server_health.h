@@ -3,6 +3,7 @@
 // as the metric tripod_problem. Loop thread only.
 
 #include "firmware/kube/client/client.h"
+#include "firmware/node/health/app_monitor.h"
 #include "firmware/protocol/server_report.h"
 #include "platform/async/sync.h"
 #include "platform/base/metrics.h"
@@ -23,9 +24,11 @@ class ServerHealth {
   ServerHealth(os::World world, metrics::Registry& metrics);
 
   /// Before run(). `transport` leads to this board's API server, and outlives this.
-  void use_api(http::Transport& transport);
+  void use_api(http::Transport& transport, const Config& config);
   /// Scans for objects without a key while somebody asks for reports, until it is cancelled.
   Task<void> run();
+  /// The same for the applications.
+  Task<void> scan_apps() { return apps_->run(); }
   Task<protocol::ServerReport> report(Roles roles);
 
   /// From now on the metric shows FactsMissing for `board` unless problems are set regularly.
@@ -41,6 +44,7 @@ class ServerHealth {
   MonotonicTime started_at_;
   std::optional<kube::Client> nodes_api_;
   std::optional<kube::Client> scan_api_;
+  std::optional<AppMonitor> apps_;
   async::Signal asked_;
   std::optional<protocol::UnreadableObjects> unreadable_;
   std::string scan_failure_;

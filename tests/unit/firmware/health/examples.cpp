@@ -24,6 +24,8 @@ struct Example {
   void spoil_keys(CheckId id, const std::string& name);
   void spoil_release(CheckId id);
   void spoil_claim(CheckId id);
+  void spoil_app(CheckId id);
+  void spoil_backup(CheckId id);
   void add_api_server(CheckId id);
 };
 
@@ -62,6 +64,26 @@ void Example::spoil_claim(CheckId id) {
   if (id == claim_not_consistent) saved.outcome = protocol::ClaimBackup::Outcome::inconsistent;
   if (id == claim_annotation_invalid) leader.claims->invalid_annotations = {"it is wrong"};
   if (id == claim_not_replicated) leader.claims->class_changes = {{"a/b", false, "no room"}};
+}
+
+void Example::spoil_backup(CheckId id) {
+  if (id == CheckId::backup_old) status.last_backup->time = "2020-01-01T00:00:00Z";
+  if (id == CheckId::backup_failed) status.backup_failure = "403";
+  if (id == CheckId::backup_incomplete) status.last_backup->missing = "shop/db";
+  if (id == CheckId::backup_warning) status.last_backup->warning = "old ones stay";
+}
+
+void Example::spoil_app(CheckId id) {
+  if (id == CheckId::circular_dependency) {
+    leader.apps->servers = {{protocol::HostedServer::Use::alerts, "push.lan", "a/Deployment/ntfy"}};
+    return;
+  }
+  leader.apps->troubled = {{.id = "shop/Deployment/web",
+                            .trouble = protocol::AppTrouble::crashing,
+                            .cause = "the reason",
+                            .ready = id == CheckId::app_degraded ? 1 : 0,
+                            .wanted = id == CheckId::job_failing ? 0 : 2,
+                            .is_lasting = true}};
 }
 
 void Example::spoil_keys(CheckId id, const std::string& name) {
@@ -128,15 +150,15 @@ void Example::spoil(CheckId id, const std::string& name) {
     case damage_repeated: status.damage.occasions = {now, now, now}; break;
     case settings_not_applied: status.unapplied_settings = "[board] vlans"; break;
     case console_down: status.console->problem = "address in use"; break;
+    case app_down: case app_degraded: case job_failing: spoil_app(id); break;
     case no_backup: status.last_backup.reset(); break;
-    case backup_old: status.last_backup->time = "2020-01-01T00:00:00Z"; break;
-    case backup_failed: status.backup_failure = "403"; break;
-    case backup_incomplete: status.last_backup->missing = "shop/db"; break;
     case backup_skips_claims: leader.claims->claims.push_back({"shop/nfs"}); break;
-    case backup_warning: status.last_backup->warning = "old ones stay"; break;
+    case backup_old: case backup_failed: case backup_incomplete: case backup_warning:
+      spoil_backup(id); break;
     case claim_folder_missing: case claim_folder_foreign: case claim_annotation_invalid:
     case claim_emptied: case claim_not_consistent: case claim_not_replicated:
       spoil_claim(id); break;
+    case circular_dependency: spoil_app(id); break;
     case volume_degraded: case volume_unavailable: case volume_lost: case volume_damaged:
     case volume_recovering: set_volume(facts, name.substr(std::strlen("Volume")).c_str()); break;
     case volume_warning: etcd.volumes = *json::parse(full_volume); break;
@@ -175,6 +197,7 @@ ClusterFacts healthy_cluster() {
                                  .volumes = json::Array()};
   facts.boards[0].status.server->holds_virtual_ip = true;
   facts.boards[0].status.server->nodes.emplace();
+  facts.boards[0].status.server->apps.emplace();
   facts.boards[1].status.last_backup = {.time = to_rfc3339(example_time)};
   facts.boards[3].role = protocol::BoardRole::worker;
   for (BoardFacts& board : facts.boards) board.folders = {"/data", {{"/data/volumes"}}};
