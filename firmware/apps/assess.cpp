@@ -4,17 +4,56 @@
 #include "firmware/apps/model/warnings.h"
 #include "firmware/apps/outage/scenario.h"
 #include "firmware/scheduler/plugins/inputs.h"
+#include "platform/base/check.h"
+#include "platform/base/text.h"
 
 namespace tripod::apps {
 namespace {
 
-void add_failures(const Scenario& scenario, const Workload& workload, App& app) {
+void note_port_verdict(App& app, const std::string& address, const std::string& board,
+                       Verdict verdict) {
+  const auto port = std::ranges::find(app.ports, address, &Port::address);
+  CHECK(port != app.ports.end(), address);
+  if (verdict <= port->verdict_without(board)) return;
+  std::erase_if(port->losses, [&](const Port::Loss& each) { return each.board == board; });
+  port->losses.push_back({board, verdict});
+  port->verdict = std::max(port->verdict, verdict);
+}
+
+/// Notes the verdict of each port, and returns what follows for the whole application from the
+/// addresses that do not move.
+Finding judge_ports(const Scenario& scenario, const Workload& workload,
+                    const std::vector<Route>& routes, App& app) {
+  std::set<std::string> lost;
+  std::set<std::string> incidental;
+  for (const Route& route : routes) {
+    const Finding finding = check_route(scenario, workload, route);
+    note_port_verdict(app, route.address, scenario.board, finding.verdict);
+    if (finding.cause == Cause::board_address)
+      (route.is_incidental ? incidental : lost).insert(route.address);
+  }
+  if (!lost.empty()) return Finding(Cause::board_address, join(lost, " and "));
+  if (!incidental.empty()) return Finding(Cause::second_address, join(incidental, " and "));
+  const auto moves = [&](const Pod& pod) {
+    return pod.is_ready && !scenario.keeps(pod) &&
+           !pod.has_controller(kube::resources::daemon_sets) &&
+           !pod.has_controller(kube::resources::jobs);
+  };
+  const bool may_be_called = workload.uses_host_network &&
+                             std::ranges::all_of(routes, &Route::service) &&
+                             std::ranges::any_of(workload.pods, moves);
+  return Finding(may_be_called ? Cause::host_network : Cause::none);
+}
+
+void add_failures(const Scenario& scenario, const Workload& workload,
+                  const std::vector<Route>& routes, App& app) {
   std::vector<Finding> findings = find_lost_data(scenario, workload);
   for (const kube::PodFiles& files : app.files) {
     if (files.board == scenario.board)
       findings.emplace_back(Cause::pod_files, describe_files(files));
   }
   Finding serving = check_serving(scenario, workload);
+  serving.raise_to(check_needed_services(scenario, workload));
   if (app.ready == 0 && serving.verdict == Verdict::stops && serving.cause != Cause::no_quorum &&
       !std::ranges::contains(app.pods, scenario.board, &PodSummary::board)) {
     const std::string node = unready_node_of(scenario.model.snapshot, workload);
@@ -25,9 +64,8 @@ void add_failures(const Scenario& scenario, const Workload& workload, App& app) 
       serving.cause == Cause::device || serving.cause == Cause::no_quorum || serving.is_stranded;
   if (findings.empty() || findings[0].is_better_than(serving) || is_separate)
     findings.push_back(serving);
-  if (serving.verdict == Verdict::restarts_elsewhere &&
-      has_only_board_addresses(scenario.model.services, workload))
-    findings.emplace_back(Cause::board_address);
+  const Finding address = judge_ports(scenario, workload, routes, app);
+  if (serving.verdict < Verdict::stops) findings.push_back(address);
   for (const Finding& finding : findings) {
     if (finding.cause != Cause::none)
       app.failures.push_back(
@@ -73,7 +111,10 @@ std::optional<Pause::Length> pause_of(const Scenario& scenario, const Workload& 
   if (serving.is_stranded) return stranded;
   if (serving.verdict >= Verdict::stops) return until_back;
   if (serving.verdict == Verdict::restarts_elsewhere) return until_moved;
-  if (serving.verdict != Verdict::unknown) return std::nullopt;
+  if (serving.verdict != Verdict::unknown) {
+    const bool is_affected = check_needed_services(scenario, workload).cause == Cause::dependency;
+    return is_affected ? std::optional(possible) : std::nullopt;
+  }
   return runs_only_on(workload, {scenario.board}) ? until_back : possible;
 }
 
@@ -83,9 +124,18 @@ std::vector<App> assess(const Snapshot& snapshot) {
   const Model model(snapshot);
   const BackupIndex backups(snapshot);
   std::vector<App> apps;
+  std::vector<std::vector<Route>> routes;
   for (const Workload& workload : model.workloads) {
     App& app = apps.emplace_back(workload.summary);
-    app.addresses = addresses_of(snapshot, model.services, workload);
+    routes.push_back(routes_of(snapshot, model.services, workload));
+    app.addresses = addresses_of(model.services, workload, routes.back());
+    for (const std::string& address : app.addresses) {
+      if (!routes.back().empty()) app.ports.push_back({address});
+    }
+    for (const Dependency& each : model.dependencies.at(&workload)) {
+      if (!std::ranges::contains(app.dependencies, each.service->key))
+        app.dependencies.push_back(each.service->key);
+    }
     app.warning = warnings_of(snapshot, model.services, workload);
     backups.describe(workload, app);
     add_pod_files(snapshot, app);
@@ -98,7 +148,7 @@ std::vector<App> assess(const Snapshot& snapshot) {
   for (const std::string& board : boards) {
     const Scenario scenario = simulate(model, board, Outage::death);
     for (std::size_t i = 0; i < apps.size(); ++i)
-      add_failures(scenario, model.workloads[i], apps[i]);
+      add_failures(scenario, model.workloads[i], routes[i], apps[i]);
   }
   for (App& app : apps) {
     std::ranges::stable_sort(app.failures, std::greater(), &Failure::verdict);

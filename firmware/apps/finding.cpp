@@ -32,11 +32,17 @@ constexpr Wording wordings[] = {
      "Turn on fencing in the settings.", "tripod config set kubelet.fencing=true"},
     {Cause::slow_failover, "slow-failover", Verdict::restarts_elsewhere,
      "A new pod starts only after {}."},
-    {Cause::board_address, "board-address", Verdict::restarts_elsewhere,
-     "Clients reach it at the address of its board, which does not move with it.",
-     "Give it a LoadBalancer Service or an Ingress."},
+    {Cause::second_address, "second-address", Verdict::keeps_serving,
+     "It also listens at {}, an address that does not move with it."},
     {Cause::not_ready, "not-ready", Verdict::unknown, "It has no ready pod now.",
      "Look at the events and the log of its pods."},
+    {Cause::host_network, "host-network", Verdict::unknown,
+     "It uses the address of its board, which does not move with it.",
+     "If other devices call it, give it a LoadBalancer Service. Otherwise accept the risk."},
+    {Cause::dependency_down, "dependency-down", Verdict::unknown,
+     "The Service {} has no ready pod now. That it needs this Service is inferred from the "
+     "environment and arguments of pods.",
+     "Start the application behind that Service."},
     {Cause::foreign_controller, "foreign-controller", Verdict::unknown,
      "An operator manages its pods ({}), and has its own rules for a failover.",
      "Test its failover once, and then accept the risk."},
@@ -143,6 +149,12 @@ constexpr Wording wordings[] = {
     {Cause::load_balancer, "load-balancer", Verdict::stops,
      "No other board is sure to take over the address of {}.",
      "Remove the label that excludes the other boards from load balancers."},
+    {Cause::board_address, "board-address", Verdict::stops,
+     "Clients reach it at {}. That is a board's own address, which does not move with it.",
+     "Publish it by a LoadBalancer Service or an Ingress, in place of the host port or node port."},
+    {Cause::dependency, "dependency", Verdict::stops,
+     "It is no safer than the Service {}. That it needs this Service is inferred from the "
+     "environment and arguments of pods."},
     {Cause::local_path, "local-path", Verdict::loses_data, "The data of {} are only on that board.",
      "Change the claim to a replicated volume.", "tripod volume replicate {}"},
     {Cause::worker_data, "worker-data", Verdict::loses_data,
@@ -222,6 +234,8 @@ Failure Finding::describe(std::string board, bool has_replication) const {
         "topology.";
     failure.claim.clear();
   }
+  if (cause == Cause::dependency && is_risk(verdict))
+    failure.advice = failure.remedy = "Follow the advice for the application behind that Service.";
   if (is_stranded) {
     failure.reason +=
         " Its pod starts on another board without it, and does not come back by itself.";

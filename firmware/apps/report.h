@@ -11,6 +11,10 @@ namespace tripod::apps {
 /// On a workload: the worst verdict that its owner accepts.
 inline constexpr std::string_view accept_annotation = "tripod.dev/accept-risk";
 
+/// A stopped workload has its former replicas in this annotation. A stopped DaemonSet has this key
+/// in its nodeSelector, and no Node has that label.
+inline constexpr std::string_view stopped_mark = "tripod.dev/stopped";
+
 /// From the best to the worst (docs/concepts/applications.md).
 enum class Verdict : std::uint8_t {
   idle,
@@ -49,6 +53,43 @@ struct Failure {
     visit("advice", self.advice);
     visit("claim", self.claim, json::Empty::omitted);
     visit("delaySeconds", self.delay_s);
+  }
+};
+
+/// A published port, or a URL of an Ingress.
+struct Port {
+  struct Loss {
+    std::string board = {};
+    Verdict verdict = {};
+
+    static void fields(auto& self, auto visit) {
+      visit("board", self.board);
+      visit("verdict", self.verdict);
+    }
+  };
+
+  std::string address = {};
+  Verdict verdict = Verdict::keeps_serving;  // the worst of all boards; it says nothing of data
+  std::vector<Loss> losses = {};             // of the boards without which it does not keep serving
+
+  Verdict verdict_without(std::string_view board) const {
+    const auto found = std::ranges::find(losses, board, &Loss::board);
+    return found == losses.end() ? Verdict::keeps_serving : found->verdict;
+  }
+  static void fields(auto& self, auto visit) {
+    visit("address", self.address);
+    visit("verdict", self.verdict);
+    visit("failures", self.losses);
+  }
+};
+
+struct ContainerImage {
+  std::string container = {};
+  std::string image = {};
+
+  static void fields(auto& self, auto visit) {
+    visit("container", self.container);
+    visit("image", self.image);
   }
 };
 
@@ -115,7 +156,12 @@ struct App {
   std::optional<Verdict> accepted_risk = {};
   std::string warning = {};            // what is wrong with it already
   std::vector<Failure> failures = {};  // of the boards that matter to it, the worst first
+  std::vector<Port> ports = {};
+  std::vector<std::string> dependencies = {};  // the Services that it is inferred to need
+  std::vector<ContainerImage> images = {};     // of its template
+  bool is_stopped = false;
 
+  std::string id() const { return name_space + "/" + kind + "/" + name; }
   Verdict verdict_without(std::string_view board) const {
     const auto found = std::ranges::find(failures, board, &Failure::board);
     if (found != failures.end()) return found->verdict;
@@ -137,6 +183,10 @@ struct App {
     visit("acceptedRisk", self.accepted_risk, json::Empty::omitted);
     visit("warning", self.warning, json::Empty::omitted);
     visit("failures", self.failures);
+    visit("ports", self.ports);
+    visit("dependencies", self.dependencies);
+    visit("images", self.images);
+    visit("stopped", self.is_stopped);
   }
 };
 

@@ -1,8 +1,10 @@
 #include "firmware/apps/snapshot.h"
 
 #include "firmware/apiserver/admission/write.h"
+#include "firmware/apps/model/host_words.h"
 #include "firmware/scheduler/devices/search.h"
 #include "firmware/scheduler/plugins/volumes.h"
+#include "platform/base/encoding/base64.h"
 
 namespace tripod::apps {
 namespace {
@@ -28,6 +30,7 @@ constexpr kube::Resource all_listed[] = {
     resources::storage_classes,
     resources::services,
     resources::ingresses,
+    resources::ingress_classes,
     resources::resource_quotas,
     resources::disruption_budgets,
     {"", "v1", "limitranges", "LimitRange"},
@@ -55,7 +58,8 @@ void drop_unread_fields(json::Value& object) {
         json::find(object, "data", "spec", "template", "spec")}) {
     if (spec == nullptr) continue;
     apiserver::admission::each_container(*spec, [](json::Value& container) {
-      for (const std::string_view field : {"command", "args"}) json::erase(container, {field});
+      json::set(container, {"args"}, host_words_of_container(container));
+      json::erase(container, {"command"});
       json::Array references;
       for (const json::Value& variable : json::items_of(container, "env")) {
         if (json::find(variable, "valueFrom") != nullptr) references.push_back(variable);
@@ -65,7 +69,42 @@ void drop_unread_fields(json::Value& object) {
   }
 }
 
+json::Value with_host_words(const kube::Resource& resource, const json::Value& object) {
+  json::Value kept = kube::make_object({resource.group, resource.version, resource.kind},
+                                       kube::namespace_of(object), kube::name_of(object));
+  const json::Object* data = json::get_object(object, "data");
+  if (data == nullptr) return kept;
+  for (const auto& [key, value] : *data) {
+    const std::string_view text = json::as_string(value);
+    json::ensure_object(kept, "data")[key] = host_words(
+        key, resource == resources::secrets ? from_base64(text).value_or("") : std::string(text));
+  }
+  return kept;
+}
+
 }  // namespace
+
+std::vector<EnvironmentSource> environment_sources(const json::Value& pod) {
+  std::vector<EnvironmentSource> sources;
+  const auto add = [&sources](const kube::Resource& resource, const json::Value* reference) {
+    if (reference == nullptr) return;
+    sources.push_back({resource, std::string(json::get_string(*reference, "name")),
+                       std::string(json::get_string(*reference, "key"))});
+  };
+  for (const std::string_view list : {"initContainers", "containers"}) {
+    for (const json::Value& container : json::items_of(pod, "spec", list)) {
+      for (const json::Value& each : json::items_of(container, "envFrom")) {
+        add(resources::config_maps, json::find(each, "configMapRef"));
+        add(resources::secrets, json::find(each, "secretRef"));
+      }
+      for (const json::Value& each : json::items_of(container, "env")) {
+        add(resources::config_maps, json::find(each, "valueFrom", "configMapKeyRef"));
+        add(resources::secrets, json::find(each, "valueFrom", "secretKeyRef"));
+      }
+    }
+  }
+  return sources;
+}
 
 std::span<const kube::Resource> listed_resources() {
   return all_listed;
@@ -83,9 +122,7 @@ Snapshot::Snapshot() {
 }
 
 void Snapshot::add(const kube::Resource& resource, json::Value object) {
-  if (needs_only_names(resource))
-    object = kube::make_object({resource.group, resource.version, resource.kind},
-                               kube::namespace_of(object), kube::name_of(object));
+  if (needs_only_names(resource)) object = with_host_words(resource, object);
   drop_unread_fields(object);
   // A Deployment keeps ten of them as its history.
   if (resource == resources::replica_sets && json::get_int(object, "spec", "replicas") == 0 &&

@@ -24,9 +24,19 @@ inline constexpr kube::Resource validating_webhooks{"admissionregistration.k8s.i
 
 /// What has to be listed, in all namespaces. Pods come before their owners.
 std::span<const kube::Resource> listed_resources();
-/// Whether a list of their metadata is enough.
+/// Whether a list of their metadata is enough. The environment_sources() should be added in full.
 bool needs_only_names(const kube::Resource& resource);
 
+/// A ConfigMap or Secret from which a pod gets variables.
+struct EnvironmentSource {
+  kube::Resource resource;
+  std::string name;
+  std::string key;  // empty: all
+};
+std::vector<EnvironmentSource> environment_sources(const json::Value& pod);
+
+/// Of a pod's environment and arguments, and of the data of a ConfigMap or Secret, it keeps only
+/// the words that may be hosts.
 class Snapshot {
  public:
   Snapshot();

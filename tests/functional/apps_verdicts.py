@@ -114,7 +114,10 @@ def apps(lab: PodMachines) -> dict[str, dict]:
 
 
 def verdicts(lab: PodMachines, board: str) -> dict[str, str]:
-    return {name: next((each["verdict"] for each in app["failures"] if each["board"] == board), "keeps-serving") for name, app in apps(lab).items()}
+    """For clients that use the node ports of another board."""
+    def concerns(failure: dict) -> bool:
+        return failure["board"] == board and failure["cause"] != "board-address"
+    return {name: next((each["verdict"] for each in app["failures"] if concerns(each)), "keeps-serving") for name, app in apps(lab).items()}
 
 
 def wait_equal(lab: PodMachines, what: str, read, expected: dict) -> None:
@@ -144,6 +147,9 @@ def test_each_kind_of_workload_gets_its_verdict(t):
     wait_equal(lab, "all replicas answer", lambda: {name: len(answers) for name, answers in ask_all(lab).items()}, replicas)
     wait_equal(lab, "the verdicts are given", lambda: verdicts(lab, VICTIM), EXPECTED)
     assert {name: app["ready"] for name, app in apps(lab).items()} == replicas
+    single = apps(lab)["single"]
+    assert single["verdict"] == "stops" and single["ports"][0]["address"] == f"{lab.address(3)}:{PORTS['single']}", single
+    assert {"board": VICTIM, "verdict": "stops"} in single["ports"][0]["failures"], single
 
 
 def test_an_annotation_accepts_a_risk_but_no_greater_one(t):

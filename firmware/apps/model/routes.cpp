@@ -23,18 +23,28 @@ std::vector<std::string> published_hosts(const json::Value& object) {
   return hosts;
 }
 
+std::string target_port_of(const json::Value& port) {
+  if (const std::string_view name = json::get_string(port, "targetPort"); !name.empty())
+    return std::string(name);
+  return std::to_string(
+      json::get_int(port, "targetPort").value_or(json::get_int(port, "port").value_or(0)));
+}
+
 Service parse_service(const json::Value& object) {
   Service service{.key = kube::key_of(object),
                   .selector = kube::LabelSelector::from_map(json::find(object, "spec", "selector")),
                   .balancer_ips = published_hosts(object),
                   .is_local = json::get_string(object, "spec", "externalTrafficPolicy") == "Local"};
-  if (service.selector.everything()) service.selector = kube::LabelSelector::nothing();
+  service.has_selector = !service.selector.everything();
+  if (!service.has_selector) service.selector = kube::LabelSelector::nothing();
   std::vector<std::string> hosts = service.balancer_ips;
   for (const json::Value& ip : json::items_of(object, "spec", "externalIPs"))
     hosts.emplace_back(json::as_string(ip));
   if (!hosts.empty() && kube::pool_addresses_of(object).empty()) service.foreign_address = hosts[0];
   const std::string_view cluster_ip = json::get_string(object, "spec", "clusterIP");
+  service.cluster_ip = cluster_ip;
   for (const json::Value& entry : json::items_of(object, "spec", "ports")) {
+    if (!hosts.empty()) service.routed_ports.insert(target_port_of(entry));
     const std::int64_t port = json::get_int(entry, "port").value_or(0);
     service.serves_web |= port == 80 || port == 443;
     for (const std::string& host : hosts) service.addresses.push_back(host_and_port(host, port));
@@ -90,14 +100,16 @@ HostConflicts find_host_conflicts(const Snapshot& snapshot) {
   return conflicts;
 }
 
-bool has_backend_port(const json::Value& service, const json::Value& backend) {
+/// Null if the Service lacks it.
+const json::Value* find_backend_port(const json::Value& service, const json::Value& backend) {
   const auto number = json::get_int(backend, "service", "port", "number");
-  return std::ranges::any_of(
-      json::items_of(service, "spec", "ports"), [&](const json::Value& port) {
-        return number ? json::get_int(port, "port") == number
-                      : json::get_string(port, "name") ==
-                            json::get_string(backend, "service", "port", "name");
-      });
+  const auto ports = json::items_of(service, "spec", "ports");
+  const auto found = std::ranges::find_if(ports, [&](const json::Value& port) {
+    return number ? json::get_int(port, "port") == number
+                  : json::get_string(port, "name") ==
+                        json::get_string(backend, "service", "port", "name");
+  });
+  return found == ports.end() ? nullptr : &*found;
 }
 
 /// Empty unless requests for the host may not arrive.
@@ -126,19 +138,27 @@ void add_ingress(const Snapshot& snapshot, const HostConflicts& conflicts, Servi
         kube::make_key(kube::namespace_of(ingress), json::get_string(*backend, "service", "name")));
     if (found == services.end()) return;
     Service& service = found->second;
-    if (!has_backend_port(*snapshot[kube::resources::services].get(service.key), *backend))
+    const kube::ObjectPtr object = snapshot[kube::resources::services].get(service.key);
+    const json::Value* port = find_backend_port(*object, *backend);
+    if (port != nullptr) service.routed_ports.insert(target_port_of(*port));
+    if (port == nullptr)
       service.warnings.insert(
           std::format("The Ingress {} leads to a port that the Service {} does not have.",
                       kube::key_of(ingress), service.key));
     if (std::string warning = host_warning(snapshot, conflicts, host); !warning.empty())
       service.warnings.insert(std::move(warning));
-    if (!host.empty() || !address.empty())
-      service.addresses.push_back(
-          std::format("{}://{}{}", has_tls(snapshot, ingress, host) ? "https" : "http",
-                      bracketed(host.empty() ? address : host),
-                      path.size() > 1 && path.starts_with('/') ? path : ""));
+    const std::string url =
+        std::format("{}://{}{}", has_tls(snapshot, ingress, host) ? "https" : "http",
+                    bracketed(host.empty() ? address : host),
+                    path.size() > 1 && path.starts_with('/') ? path : "");
+    if (!host.empty() || !address.empty()) service.addresses.push_back(url);
     if (address.empty()) {
       service.unserved_ingress = kube::key_of(ingress);
+      const std::string_view name = json::get_string(ingress, "spec", "ingressClassName");
+      if (!name.empty() && !snapshot[kube::resources::ingress_classes].contains(name))
+        service.warnings.insert(
+            std::format("The Ingress {} names the class {}, which does not exist.",
+                        kube::key_of(ingress), name));
     } else if (controller == services.end()) {
       service.foreign_address = address;
       service.warnings.insert(
@@ -146,7 +166,7 @@ void add_ingress(const Snapshot& snapshot, const HostConflicts& conflicts, Servi
                       "controller still runs.",
                       address));
     } else {
-      service.ingress_controllers.insert(controller->first);
+      service.ingress_controllers[url] = controller->first;
     }
   };
   add(json::find(ingress, "spec", "defaultBackend"), "", "");
@@ -167,6 +187,23 @@ std::string address_of_node(const Snapshot& snapshot, const std::string& name) {
   return name;
 }
 
+/// Whether an address that can move leads to that port of the pod, too.
+bool has_moving_route(const json::Value& pod, std::int64_t number,
+                      const std::vector<Route>& routes) {
+  std::vector<std::string> names{std::to_string(number)};
+  for (const json::Value& container : json::items_of(pod, "spec", "containers")) {
+    for (const json::Value& port : json::items_of(container, "ports")) {
+      if (json::get_int(port, "containerPort") == number)
+        names.emplace_back(json::get_string(port, "name"));
+    }
+  }
+  return std::ranges::any_of(routes, [&](const Route& route) {
+    return route.pod == nullptr && std::ranges::any_of(names, [&](const std::string& name) {
+             return route.service->routed_ports.contains(name);
+           });
+  });
+}
+
 }  // namespace
 
 Services read_services(const Snapshot& snapshot, const std::vector<Workload>& workloads) {
@@ -181,34 +218,43 @@ Services read_services(const Snapshot& snapshot, const std::vector<Workload>& wo
   return services;
 }
 
-bool has_only_board_addresses(const Services& services, const Workload& workload) {
-  bool has_one = workload.uses_node_address;
-  for (const auto& [key, service] : services) {
-    if (!service.workloads.contains(&workload)) continue;
-    if (!service.addresses.empty()) return false;
-    has_one |= !service.node_ports.empty();
-  }
-  return has_one;
-}
-
-std::vector<std::string> addresses_of(const Snapshot& snapshot, const Services& services,
-                                      const Workload& workload) {
-  std::set<std::string> outer;
-  std::set<std::string> inner;
-  const auto add_port = [&](const Pod& pod, std::int64_t port) {
-    if (pod.is_ready)
-      outer.insert(host_and_port(address_of_node(snapshot, pod.info->node_name), port));
+std::vector<Route> routes_of(const Snapshot& snapshot, const Services& services,
+                             const Workload& workload) {
+  std::vector<Route> routes;
+  const auto address_of = [&](const Pod& pod, std::int64_t port) {
+    return host_and_port(address_of_node(snapshot, pod.info->node_name), port);
   };
   for (const auto& [key, service] : services) {
     if (!service.workloads.contains(&workload)) continue;
-    outer.insert(service.addresses.begin(), service.addresses.end());
-    inner.insert(service.inner_addresses.begin(), service.inner_addresses.end());
+    for (const std::string& address : service.addresses) routes.push_back({address, &service});
     for (const std::int64_t port : service.node_ports) {
-      for (const Pod* pod : service.pods) add_port(*pod, port);
+      for (const Pod* pod : service.pods) {
+        if (pod->is_ready) routes.push_back({address_of(*pod, port), &service, pod});
+      }
     }
   }
   for (const Pod& pod : workload.pods) {
-    for (const scheduler::HostPort& each : pod.info->host_ports) add_port(pod, each.port);
+    if (!pod.is_ready || pod.info->host_ports.empty()) continue;
+    const kube::ObjectPtr object = snapshot[kube::resources::pods].get(pod.info->key);
+    for (const scheduler::HostPort& each : pod.info->host_ports) {
+      // With the host network, every declared port is a host port.
+      const bool is_incidental = json::get_bool(*object, "spec", "hostNetwork") &&
+                                 (pod.has_controller(kube::resources::daemon_sets) ||
+                                  has_moving_route(*object, each.port, routes));
+      routes.push_back({address_of(pod, each.port), nullptr, &pod, is_incidental});
+    }
+  }
+  return routes;
+}
+
+std::vector<std::string> addresses_of(const Services& services, const Workload& workload,
+                                      const std::vector<Route>& routes) {
+  std::set<std::string> outer;
+  for (const Route& route : routes) outer.insert(route.address);
+  std::set<std::string> inner;
+  for (const auto& [key, service] : services) {
+    if (service.workloads.contains(&workload))
+      inner.insert(service.inner_addresses.begin(), service.inner_addresses.end());
   }
   if (outer.empty()) return {inner.begin(), inner.end()};
   std::vector<std::string> addresses(outer.begin(), outer.end());

@@ -1,5 +1,6 @@
 #include "firmware/apps/model/warnings.h"
 
+#include "firmware/health/diagnose.h"
 #include "firmware/kube/volumes/replicated_volumes.h"
 #include "firmware/kube/volumes/storage_class.h"
 #include "platform/base/text.h"
@@ -43,14 +44,23 @@ std::string warnings_of(const Snapshot& snapshot, const Services& services,
   if (!workload.summary.warning.empty()) sentences.insert(workload.summary.warning);
   if (const std::string node = unready_node_of(snapshot, workload); !node.empty())
     sentences.insert(std::format("It has a pod on {}, which is down now.", node));
+  const protocol::AppReport* report = snapshot.facts.apps();
+  if (const auto* app = report != nullptr ? report->find(workload.summary.id()) : nullptr;
+      app != nullptr && app->trouble != protocol::AppTrouble::node_lost &&
+      (app->is_lasting || (app->is_down() && app->trouble > protocol::AppTrouble::pending))) {
+    std::string text =
+        health::describe_trouble(*app) + (app->cause.empty() ? "" : ": ") + app->cause;
+    text.front() = static_cast<char>(std::toupper(text.front()));
+    sentences.insert(text.ends_with('.') ? text : text + ".");
+  }
   for (const Mount& mount : workload.mounts) {
     if (mount.kind != Mount::Kind::unbound) continue;
     const kube::ObjectPtr claim = snapshot[kube::resources::claims].get(mount.name);
     const std::string why = claim ? why_no_volume(snapshot, *claim) : "";
     if (why.empty()) continue;
     sentences.insert(
-        std::format("The claim {} gets no volume, because {}. To choose another "
-                    "class, delete this empty claim, too.",
+        std::format("The claim {} gets no volume, because {}. To choose another class, remove "
+                    "the application, delete this empty claim, and deploy it again.",
                     mount.name, why));
   }
   for (const auto& [key, service] : services) {

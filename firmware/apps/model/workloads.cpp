@@ -34,6 +34,29 @@ void read_accepted_risk(const json::Value& object, App& app) {
                     accept_annotation);
 }
 
+void check_switches(const json::Value& object, App& app) {
+  for (const std::string_view name :
+       {protocol::mute_annotation, protocol::accept_dependency_annotation}) {
+    const json::Value* value = json::find(object, "metadata", "annotations", name);
+    if (value != nullptr && json::as_string(*value) != "true" && json::as_string(*value) != "false")
+      app.warning = std::format("The annotation {} has no effect: expected true or false.", name);
+  }
+}
+
+void read_owner_state(const json::Value& owner, const json::Value& pod, Workload& workload) {
+  App& app = workload.summary;
+  app.is_stopped = json::get_int(owner, "spec", "replicas") == 0 ||
+                   json::get_bool(owner, "spec", "suspend") ||
+                   json::find(pod, "spec", "nodeSelector", stopped_mark) != nullptr;
+  for (const json::Value& container : json::items_of(pod, "spec", "containers"))
+    app.images.push_back({std::string(json::get_string(container, "name")),
+                          std::string(json::get_string(container, "image"))});
+  workload.has_failed = app.kind == "Job" && kube::condition_status(owner, "Failed") == "True";
+  if (workload.has_failed)
+    app.warning = std::format("It has failed: {}.",
+                              json::get_string(*kube::condition(owner, "Failed"), "message"));
+}
+
 std::int64_t replicas_of(const json::Value& owner) {
   return kube::is_deleting(owner) ? 0 : json::get_int(owner, "spec", "replicas").value_or(1);
 }
@@ -139,8 +162,7 @@ Pod* WorkloadReader::add_pod(Workload& workload, const json::Value& object,
   pod.info = pod.next
                  ? pod.next->info
                  : std::make_shared<const scheduler::PodInfo>(scheduler::PodInfo::parse(object));
-  workload.uses_node_address |=
-      !pod.info->host_ports.empty() || json::get_bool(object, "spec", "hostNetwork");
+  workload.uses_host_network |= json::get_bool(object, "spec", "hostNetwork");
   return &workload.pods.emplace_back(std::move(pod));
 }
 
@@ -253,6 +275,8 @@ void WorkloadReader::add_owner(const kube::Resource& resource, const json::Value
                                   : workload_named(name_space, resource.kind, kube::name_of(owner));
   if (!has_parent && !is_history) {
     read_accepted_risk(owner, workload.summary);
+    check_switches(owner, workload.summary);
+    read_owner_state(owner, *pod_template_of(owner), workload);
     workload.summary.wanted =
         json::get_int(owner, "spec", "replicas")
             .value_or(json::get_int(owner, "status", "desiredNumberScheduled").value_or(0));
@@ -290,6 +314,7 @@ void WorkloadReader::add_loose_pod(const json::Value& object) {
                  : workload_named(kube::namespace_of(object), "Pod", kube::name_of(object));
   workload.has_foreign_controller = is_foreign;
   read_accepted_risk(object, workload.summary);
+  check_switches(object, workload.summary);
   Pod* pod = add_pod(workload, object, nullptr);
   if (pod == nullptr || pod->info->deleting) return;
   ++workload.summary.wanted;

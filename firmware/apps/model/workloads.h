@@ -42,12 +42,13 @@ struct Workload {
   std::vector<Pod> pods = {};   // ordered by ordinal
   std::set<Mount> mounts = {};  // also those that no pod uses now
   kube::Labels template_labels = {};
-  bool uses_node_address = false;   // by a host port or the host network
+  bool uses_host_network = false;
+  bool has_failed = false;          // of a Job
   bool has_uncounted_pods = false;  // too many are missing
 
-  /// Finished Jobs and pods are no applications.
+  /// Finished Jobs and pods are no applications, unless a Job has failed.
   bool is_listed() const {
-    return !pods.empty() ||
+    return !pods.empty() || has_failed || summary.is_stopped ||
            (!has_foreign_controller && summary.kind != "Job" && summary.kind != "Pod");
   }
 };

@@ -186,6 +186,7 @@ Model::Model(const Snapshot& source)
     : snapshot(source),
       workloads(read_workloads(source)),
       services(read_services(source, workloads)),
+      dependencies(infer_dependencies(source, workloads, services)),
       volumes(protocol::parse_volumes(health::observed_volumes(source.facts))) {}
 
 const protocol::Volume* Model::volume_of(const Mount& mount) const {

@@ -2,7 +2,7 @@
 // The cluster after one board has gone, and what has become of each pod. Pure.
 
 #include "firmware/apps/assess.h"
-#include "firmware/apps/model/routes.h"
+#include "firmware/apps/model/dependencies.h"
 #include "firmware/apps/outage/rescheduling.h"
 #include "firmware/health/survival.h"
 #include "firmware/protocol/volume_report.h"
@@ -23,6 +23,7 @@ struct Model {
   const Snapshot& snapshot;
   const std::vector<Workload> workloads;
   const Services services;
+  const Dependencies dependencies;
   const protocol::Volumes volumes;
 };
 
@@ -61,6 +62,10 @@ void apply_webhooks(Scenario& scenario);
 // verdict.cpp
 /// Whether the application's clients are served.
 Finding check_serving(const Scenario& scenario, const Workload& workload);
+/// Whether the Services that it is inferred to need answer. check_serving() leaves that out.
+Finding check_needed_services(const Scenario& scenario, const Workload& workload);
+/// Both, for the clients that take one route. A board's address does not move.
+Finding check_route(const Scenario& scenario, const Workload& workload, const Route& route);
 /// One for each of its volumes that only this board has.
 std::vector<Finding> find_lost_data(const Scenario& scenario, const Workload& workload);
 

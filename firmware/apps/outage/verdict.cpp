@@ -15,7 +15,8 @@ bool may_hold_addresses(const Scenario& scenario, const std::string& name) {
 }
 
 /// Whether the pod, or its successor, is an endpoint that the Service's clients reach.
-Finding check_endpoint(const Scenario& scenario, const Pod& pod, const Service& service) {
+Finding check_endpoint(const Scenario& scenario, const Pod& pod, const Service& service,
+                       bool is_from_outside) {
   Finding finding = scenario.fates.at(&pod);
   NodeNames nodes{pod.info->node_name};
   if (const auto found = scenario.prospects.find(&pod); found != scenario.prospects.end()) {
@@ -24,7 +25,8 @@ Finding check_endpoint(const Scenario& scenario, const Pod& pod, const Service& 
       finding.raise_to(Finding(Cause::service_selector, service.key));
   }
   const auto may_hold = [&](const std::string& name) { return may_hold_addresses(scenario, name); };
-  if (!service.balancer_ips.empty() && service.is_local && !std::ranges::all_of(nodes, may_hold))
+  if (is_from_outside && !service.balancer_ips.empty() && service.is_local &&
+      !std::ranges::all_of(nodes, may_hold))
     finding.raise_to(Finding(Cause::load_balancer, service.key));
   return finding;
 }
@@ -34,19 +36,25 @@ Finding best_of(const std::vector<Finding>& findings) {
                           : std::ranges::min(findings, &Finding::is_better_than);
 }
 
-Finding check_service(const Scenario& scenario, const Service& service) {
+Finding check_endpoints(const Scenario& scenario, const Service& service, bool is_from_outside) {
   std::vector<Finding> endpoints;
   bool loses_endpoint = false;
   for (const Pod* pod : service.pods) {
     if (!pod->is_ready) continue;
-    endpoints.push_back(check_endpoint(scenario, *pod, service));
+    endpoints.push_back(check_endpoint(scenario, *pod, service, is_from_outside));
     loses_endpoint |= !scenario.keeps(*pod);
   }
   Finding finding = best_of(endpoints);
+  // Without the API, nodes go on sending requests to dead endpoints.
+  if (!scenario.has_control_plane && loses_endpoint) finding.raise_to(Finding(Cause::no_quorum));
+  return finding;
+}
+
+Finding check_service(const Scenario& scenario, const Service& service) {
+  Finding finding = check_endpoints(scenario, service, true);
   const bool has_address = !service.balancer_ips.empty();
-  // Without the API, nodes drop such addresses, and go on sending requests to dead endpoints.
-  if (!scenario.has_control_plane && (has_address || loses_endpoint))
-    finding.raise_to(Finding(Cause::no_quorum));
+  // Without the API, nodes drop such addresses.
+  if (!scenario.has_control_plane && has_address) finding.raise_to(Finding(Cause::no_quorum));
   const auto may_hold = [&](const auto& node) { return may_hold_addresses(scenario, node.first); };
   if (has_address && std::ranges::none_of(scenario.nodes, may_hold))
     finding.raise_to(Finding(Cause::load_balancer, service.key));
@@ -78,9 +86,18 @@ Finding check_pods(const Scenario& scenario, const Workload& workload) {
   return finding;
 }
 
-}  // namespace
+Finding check_ingress_controller(const Scenario& scenario, const std::string& controller) {
+  Finding entry = check_service(scenario, scenario.model.services.at(controller));
+  if (entry.verdict == Verdict::keeps_serving) return Finding();
+  if (entry.cause != Cause::no_quorum && entry.cause != Cause::foreign_address) {
+    entry.cause = Cause::ingress;
+    entry.subject = controller;
+  }
+  return entry;
+}
 
-Finding check_serving(const Scenario& scenario, const Workload& workload) {
+/// All but the ways on which its clients come.
+Finding check_workload(const Scenario& scenario, const Workload& workload) {
   Finding finding = check_pods(scenario, workload);
   // Its data may be at stake even if its pods are not.
   for (const Mount& mount : workload.mounts) {
@@ -95,22 +112,59 @@ Finding check_serving(const Scenario& scenario, const Workload& workload) {
     if (mount.kind == Mount::Kind::replicated && scenario.model.copies_of(mount).empty())
       finding.raise_to(Finding(Cause::volume_state, mount.name));
   }
+  return finding;
+}
+
+}  // namespace
+
+Finding check_needed_services(const Scenario& scenario, const Workload& workload) {
+  Finding worst;
+  for (const auto& [service, pod] : scenario.model.dependencies.at(&workload)) {
+    Finding own = check_endpoints(scenario, *service, false);
+    if (pod != nullptr)
+      own.raise_to(pod->is_ready ? scenario.fates.at(pod) : Finding(Cause::not_ready));
+    if (own.verdict == Verdict::keeps_serving) continue;
+    Finding inherited(own.cause == Cause::not_ready ? Cause::dependency_down : Cause::dependency,
+                      service->key);
+    inherited.delay_s = own.delay_s;
+    worst.raise_to(inherited.with_verdict(own.verdict));
+  }
+  return worst;
+}
+
+Finding check_serving(const Scenario& scenario, const Workload& workload) {
+  Finding finding = check_workload(scenario, workload);
   if (workload.summary.ready == 0) return finding;
   for (const auto& [key, service] : scenario.model.services) {
     if (!service.workloads.contains(&workload) ||
         std::ranges::none_of(service.pods, &Pod::is_ready))
       continue;
     finding.raise_to(check_service(scenario, service));
-    for (const std::string& controller : service.ingress_controllers) {
-      Finding entry = check_service(scenario, scenario.model.services.at(controller));
-      if (entry.verdict == Verdict::keeps_serving) continue;
-      if (entry.cause != Cause::no_quorum && entry.cause != Cause::foreign_address) {
-        entry.cause = Cause::ingress;
-        entry.subject = controller;
-      }
-      finding.raise_to(entry);
+    for (const auto& [url, controller] : service.ingress_controllers)
+      finding.raise_to(check_ingress_controller(scenario, controller));
+  }
+  return finding;
+}
+
+Finding check_route(const Scenario& scenario, const Workload& workload, const Route& route) {
+  if (route.pod != nullptr) {
+    // A node port passes requests on to other boards, unless its policy is Local.
+    const bool needs_the_pod = route.service == nullptr || route.service->is_local;
+    if (route.pod->info->node_name == scenario.board ||
+        (needs_the_pod && !scenario.keeps(*route.pod)))
+      return Finding(Cause::board_address, route.address);
+    if (needs_the_pod) {
+      Finding finding = scenario.fates.at(route.pod);
+      finding.raise_to(check_needed_services(scenario, workload));
+      return finding;
     }
   }
+  Finding finding = check_workload(scenario, workload);
+  finding.raise_to(check_needed_services(scenario, workload));
+  finding.raise_to(check_service(scenario, *route.service));
+  if (const auto controller = route.service->ingress_controllers.find(route.address);
+      controller != route.service->ingress_controllers.end())
+    finding.raise_to(check_ingress_controller(scenario, controller->second));
   return finding;
 }
 

@@ -84,8 +84,15 @@ std::string format_app(const apps::App& app) {
   for (const kube::PodFiles& each : app.files)
     files.push_back({std::string(kube::split_key(each.pod).second), apps::describe_files(each)});
   std::string text = app_overview({app});
-  if (app.addresses.size() > 1) text += "\nADDRESSES\n" + join(app.addresses, "\n") + "\n";
-  for (const Table* table : {&pods, &claims, &files}) {
+  Table ports{{"ADDRESSES", "IF A BOARD DIES"}};
+  for (const apps::Port& port : app.ports)
+    ports.push_back({port.address, spaced_name(port.verdict)});
+  if (ports.size() == 2) ports.pop_back();
+  if (app.ports.empty() && app.addresses.size() > 1)
+    text += "\nADDRESSES\n" + join(app.addresses, "\n") + "\n";
+  if (!app.dependencies.empty())
+    text += "\nSERVICES THAT IT NEEDS (INFERRED)\n" + join(app.dependencies, "\n") + "\n";
+  for (const Table* table : {&ports, &pods, &claims, &files}) {
     if (table->size() > 1) text += "\n" + format_table(*table);
   }
   return printable(text + explain_failures(app, app.failures));

@@ -11,10 +11,9 @@
 namespace tripod::operations {
 namespace {
 
-/// Off the loop, so that a console goes on answering.
-Task<std::vector<apps::App>> assess_apps(Context* context, const apps::Snapshot* snapshot) {
-  return async::run_on(context->world.storage_lane, [snapshot] { return apps::assess(*snapshot); });
-}
+constexpr std::string_view app_commands[] = {
+    protocol::RestartApp::command, protocol::StopApp::command,   protocol::StartApp::command,
+    protocol::RemoveApp::command,  protocol::ChangeTag::command, protocol::DeleteClaim::command};
 
 json::Value apps_document(const std::vector<apps::App>& all) {
   json::Object document;
@@ -22,54 +21,78 @@ json::Value apps_document(const std::vector<apps::App>& all) {
   return document;
 }
 
-Result<apps::App> choose_app(std::vector<apps::App> all, const std::string& wanted) {
-  const auto full_name = [](const apps::App& app) {
-    return std::format("{}/{}/{}", app.name_space, app.kind, app.name);
-  };
-  std::erase_if(all, [&](const apps::App& app) {
-    return wanted != app.name && wanted != kube::make_key(app.name_space, app.name) &&
-           lower(wanted) != lower(full_name(app));
-  });
-  if (all.size() == 1) return std::move(all[0]);
-  if (all.empty()) return refuse({.field = "APP"}, "there is no application \"{}\"", wanted);
-  std::vector<std::string> names;
-  std::ranges::transform(all, std::back_inserter(names), full_name);
-  return refuse({.field = "APP"}, "several applications have that name; expected {}",
-                join(names, " or "));
-}
+/// An empty value removes the annotation.
+using Annotations = std::map<std::string_view, std::string>;
 
-/// An empty `risk` removes the annotation.
-Task<Result<>> annotate_risk(Session session, kube::Resource resource, std::string name_space,
-                             std::string name, std::string risk) {
+Task<Result<>> annotate_object(Session session, kube::Resource resource, std::string name_space,
+                               std::string name, Annotations annotations) {
   const auto edit = [&](json::Value& object) -> Result<> {
-    json::erase(object, {"metadata", "annotations", apps::accept_annotation});
-    if (!risk.empty()) kube::set_annotation(object, apps::accept_annotation, risk);
+    for (const auto& [key, value] : annotations) {
+      json::erase(object, {"metadata", "annotations", key});
+      if (!value.empty()) kube::set_annotation(object, key, value);
+    }
     return {};
   };
   const json::Value stored = CO_TRY(co_await modify_object(session.client(Retry::until_timeout),
                                                            resource, name_space, name, edit));
-  if (kube::annotation(stored, apps::accept_annotation) != risk)
-    co_return refuse("an admission webhook has undone the change");
+  for (const auto& [key, value] : annotations) {
+    if (kube::annotation(stored, key) != value)
+      co_return refuse("an admission webhook has undone the change");
+  }
   co_return Result<>{};
+}
+
+json::Array unused_claims(const apps::Snapshot& snapshot, const std::vector<apps::App>& all) {
+  std::set<std::string> used;
+  for (const apps::App& app : all) {
+    for (const apps::ClaimSummary& claim : app.claims)
+      used.insert(kube::make_key(app.name_space, claim.name));
+  }
+  json::Array unused;
+  for (const std::string& key : snapshot[resources::claims].keys()) {
+    if (!used.contains(key)) unused.emplace_back(key);
+  }
+  return unused;
 }
 
 /// An application of another kind has the annotation on its pods.
 Task<Result<>> annotate_app(Session session, const apps::Snapshot* snapshot, apps::App app,
-                            std::string risk) {
+                            Annotations annotations) {
   for (const kube::Resource& resource : apps::workload_resources) {
     if (resource.kind == app.kind && snapshot->find(resource, app.name_space, app.name))
-      co_return co_await annotate_risk(session, resource, app.name_space, app.name, risk);
+      co_return co_await annotate_object(session, resource, app.name_space, app.name, annotations);
   }
   for (const apps::PodSummary& pod : app.pods)
-    CO_TRY(co_await annotate_risk(session, resources::pods, app.name_space, pod.name, risk));
+    CO_TRY(
+        co_await annotate_object(session, resources::pods, app.name_space, pod.name, annotations));
   co_return Result<>{};
 }
 
 }  // namespace
 
+Task<std::vector<apps::App>> assess_apps(Context* context, const apps::Snapshot* snapshot) {
+  return async::run_on(context->world.storage_lane, [snapshot] { return apps::assess(*snapshot); });
+}
+
+Result<apps::App> choose_app(std::vector<apps::App> all, const std::string& wanted) {
+  std::erase_if(all, [&](const apps::App& app) {
+    return wanted != app.name && wanted != kube::make_key(app.name_space, app.name) &&
+           lower(wanted) != lower(app.id());
+  });
+  if (all.size() == 1) return std::move(all[0]);
+  if (all.empty()) return refuse({.field = "APP"}, "there is no application \"{}\"", wanted);
+  std::vector<std::string> names;
+  std::ranges::transform(all, std::back_inserter(names), &apps::App::id);
+  return refuse({.field = "APP"}, "several applications have that name; expected {}",
+                join(names, " or "));
+}
+
 Task<Result<json::Value>> load_apps(Context* context, Cluster cluster) {
   const apps::Snapshot snapshot = CO_TRY(co_await read_app_snapshot(context, &cluster));
-  co_return apps_document(co_await assess_apps(context, &snapshot));
+  const std::vector<apps::App> all = co_await assess_apps(context, &snapshot);
+  json::Value document = apps_document(all);
+  json::set(document, {"unusedClaims"}, unused_claims(snapshot, all));
+  co_return document;
 }
 
 Command show_apps(Context* context, protocol::ShowApps request) {
@@ -84,6 +107,9 @@ Command show_apps(Context* context, protocol::ShowApps request) {
     return request.name_space && app.name_space != request.name_space;
   });
   if (!request.app) co_return Output{format_apps(all), apps_document(all)};
+  if (std::ranges::contains(app_commands, "apps " + *request.app) &&
+      !std::ranges::contains(all, *request.app, &apps::App::name))
+    co_return refuse({.field = "APP"}, "expected a name after \"{}\"", *request.app);
   const apps::App app = CO_TRY(choose_app(std::move(all), *request.app));
   co_return Output{format_app(app), apps_document({app})};
 }
@@ -91,16 +117,22 @@ Command show_apps(Context* context, protocol::ShowApps request) {
 Command accept_risk(Context* context, protocol::AcceptRisk request) {
   std::ranges::replace(request.verdict, ' ', '-');  // the table prints "loses data"
   const std::optional<apps::Verdict> risk = apps::parse_risk(request.verdict);
-  if (!risk && request.verdict != "none")
-    co_return refuse({.field = "VERDICT"}, "\"{}\": expected unknown, stops, loses-data or none",
+  const bool is_dependency = request.verdict == "dependency";
+  if (!risk && !is_dependency && request.verdict != "none")
+    co_return refuse({.field = "VERDICT"},
+                     "\"{}\": expected unknown, stops, loses-data or none, or dependency",
                      request.verdict);
   const Cluster cluster = CO_TRY(co_await find_cluster(context));
   const apps::Snapshot snapshot = CO_TRY(co_await read_app_snapshot(context, &cluster));
   std::vector<apps::App> all = co_await assess_apps(context, &snapshot);
   const apps::App app = CO_TRY(choose_app(std::move(all), request.app));
   const Session session = CO_TRY(cluster.api(*context));
-  CO_TRY(co_await annotate_app(session, &snapshot, app, risk ? request.verdict : ""));
+  Annotations annotations;
+  if (!is_dependency) annotations[apps::accept_annotation] = risk ? request.verdict : "";
+  if (!risk) annotations[protocol::accept_dependency_annotation] = is_dependency ? "true" : "";
+  CO_TRY(co_await annotate_app(session, &snapshot, app, annotations));
   const std::string name = printable(kube::make_key(app.name_space, app.name));
+  if (is_dependency) co_return Output{std::format("The boards may depend on {}.\n", name)};
   if (!risk) co_return Output{std::format("No risk of {} is accepted any more.\n", name)};
   if (app.verdict > *risk) context->warn(name + " has a worse risk, which is still shown");
   co_return Output{std::format("The risk \"{}\" of {} is accepted.\n", request.verdict, name)};

@@ -2,6 +2,8 @@
 // `tripod apps` and its page, and what the commands that stop boards say about applications.
 
 #include "firmware/admin/boards/inventory.h"
+#include "firmware/apps/report.h"
+#include "firmware/apps/snapshot.h"
 #include "firmware/protocol/requests/apps.h"
 
 namespace tripod::operations {
@@ -10,6 +12,11 @@ Command show_apps(Context* context, protocol::ShowApps request);
 Command accept_risk(Context* context, protocol::AcceptRisk request);
 /// GET /api/apps
 Task<Result<json::Value>> load_apps(Context* context, Cluster cluster);
+
+/// Off the loop, so that a console goes on answering.
+Task<std::vector<apps::App>> assess_apps(Context* context, const apps::Snapshot* snapshot);
+/// `wanted`: NAME, NAMESPACE/NAME or NAMESPACE/KIND/NAME.
+Result<apps::App> choose_app(std::vector<apps::App> all, const std::string& wanted);
 
 struct PauseNotice {
   Plan plan;           // the pauses of applications, or a note; the caller may add to it

@@ -12,6 +12,7 @@ namespace tripod::operations {
 namespace {
 
 constexpr int snapshot_page_objects = 20;
+constexpr std::size_t environment_sources_max = 200;
 
 Task<Result<>> list_into_snapshot(kube::Client client, apps::Snapshot* snapshot) {
   for (const kube::Resource& resource : apps::listed_resources()) {
@@ -31,6 +32,28 @@ Task<Result<>> list_into_snapshot(kube::Client client, apps::Snapshot* snapshot)
       co_await client.get(resources::config_maps, std::string(kube::local_hosts_namespace),
                           std::string(kube::local_hosts_name));
   if (names) snapshot->local_hosts = kube::LocalHostTable::from_config_map(*names);
+  co_return Result<>{};
+}
+
+/// Their values may name the Services that an application needs.
+Task<Result<>> read_environment_sources(kube::Client client, apps::Snapshot* snapshot) {
+  std::map<std::string, std::pair<std::string, apps::EnvironmentSource>> wanted;
+  for (const std::string& key : (*snapshot)[resources::pods].keys()) {
+    const std::string name_space(kube::split_key(key).first);
+    for (const apps::EnvironmentSource& source :
+         apps::environment_sources(*(*snapshot)[resources::pods].get(key))) {
+      if (wanted.size() < environment_sources_max &&
+          snapshot->find(source.resource, name_space, source.name))
+        wanted.try_emplace(kube::path_of(source.resource, name_space, source.name, ""), name_space,
+                           source);
+    }
+  }
+  for (const auto& [path, each] : wanted) {
+    const auto& [name_space, source] = each;
+    json::Value object =
+        CO_TRY(co_await find_object(client, source.resource, name_space, source.name));
+    if (!object.is_null()) snapshot->add(source.resource, std::move(object));
+  }
   co_return Result<>{};
 }
 
@@ -88,6 +111,7 @@ Task<Result<apps::Snapshot>> read_app_snapshot(Context* context, const Cluster* 
     snapshot.spare_bytes[board.name] = room_for_more_copies(board);
   CO_TRY(co_await read_members_settings(context, cluster, &snapshot));
   CO_TRY(co_await list_into_snapshot(session.client(), &snapshot));
+  CO_TRY(co_await read_environment_sources(session.client(), &snapshot));
   snapshot.pod_files = co_await read_pod_files(context, cluster);
   co_return snapshot;
 }

@@ -24,14 +24,21 @@ std::string_view text_of(Verdict verdict) {
 }
 
 /// `idle`: it did not serve even before.
-Verdict outcome_of(const Observation& seen) {
-  if (seen.has_lost_data) return Verdict::loses_data;
+Verdict outcome_of(const Availability& seen) {
   if (!seen.served_before) return Verdict::idle;
   if (!seen.serves_after) return Verdict::stops;
   return seen.was_interrupted ? Verdict::restarts_elsewhere : Verdict::keeps_serving;
 }
 
-/// One workload and one dead board.
+/// A workload fares as its worst port does.
+Verdict outcome_of_workload(const Observation& seen) {
+  if (seen.has_lost_data) return Verdict::loses_data;
+  Verdict worst = outcome_of(seen);
+  for (const auto& [address, port] : seen.ports) worst = std::max(worst, outcome_of(port));
+  return worst;
+}
+
+/// One workload or one port, and one dead board.
 struct Case {
   Verdict predicted = {};
   std::string cause;
@@ -53,19 +60,27 @@ std::string kill_and_compare(Cluster& cluster, Board& victim, const std::vector<
   std::map<std::string, Observation> seen = observe_failure(cluster, victim);
   cluster.trace_state();
   std::string lines;
-  for (const apps::App& app : apps) {
-    const auto failure = std::ranges::find(app.failures, victim.name(), &apps::Failure::board);
-    const Case one{app.verdict_without(victim.name()),
-                   failure == app.failures.end() ? "none" : failure->cause,
-                   outcome_of(seen[app.name])};
-    seen.erase(app.name);
+  const auto add = [&](const std::string& subject, const Case& one) {
     const std::string text =
-        std::format("{} {} without {}: predicted {} ({}), observed {}", app.kind, app.name,
-                    victim.name(), text_of(one.predicted), one.cause, text_of(one.observed));
+        std::format("{} without {}: predicted {} ({}), observed {}", subject, victim.name(),
+                    text_of(one.predicted), one.cause, text_of(one.observed));
     cluster.simulation().trace(text);
     if (one.is_too_hopeful()) std::println("too hopeful: {}", text);
     lines += std::format("{} {} {}\n", std::to_underlying(one.predicted), one.cause,
                          std::to_underlying(one.observed));
+  };
+  for (const apps::App& app : apps) {
+    const auto failure = std::ranges::find(app.failures, victim.name(), &apps::Failure::board);
+    add(app.kind + " " + app.name, {app.verdict_without(victim.name()),
+                                    failure == app.failures.end() ? "none" : failure->cause,
+                                    outcome_of_workload(seen[app.name])});
+    for (const auto& [address, observed] : seen[app.name].ports) {
+      const auto port = std::ranges::find(app.ports, address, &apps::Port::address);
+      CHECK(port != app.ports.end(), "a port that answers has no verdict");
+      add(app.name + " at " + address,
+          {port->verdict_without(victim.name()), "port", outcome_of(observed)});
+    }
+    seen.erase(app.name);
   }
   CHECK(seen.empty(), "a workload that runs has no verdict");
   return lines;
@@ -81,8 +96,8 @@ std::vector<Case> read_cases(const std::string& lines) {
 }
 
 /// Each board dies in a fork of the same settled cluster.
-std::string kill_each_board(std::uint64_t seed) {
-  Cluster& cluster = *new Cluster(seed, generate_scenario(seed));
+std::string kill_each_board(std::uint64_t seed, bool has_services) {
+  Cluster& cluster = *new Cluster(seed, generate_scenario(seed, has_services));
   const std::vector<apps::App> apps = predict(cluster);
   std::string all;
   for (Board* board : cluster.boards()) {
@@ -94,8 +109,9 @@ std::string kill_each_board(std::uint64_t seed) {
   return all;
 }
 
-std::vector<Case> check_seed(std::uint64_t seed) {
-  const Result<std::string> lines = test::run_in_child([seed] { return kill_each_board(seed); });
+std::vector<Case> check_seed(std::uint64_t seed, bool has_services = true) {
+  const Result<std::string> lines =
+      test::run_in_child([=] { return kill_each_board(seed, has_services); });
   std::vector<Case> cases = read_cases(lines.value_or(""));
   if (cases.empty() || std::ranges::any_of(cases, &Case::is_too_hopeful))
     ADD_FAILURE() << "TRIPOD_SEED=" << seed << (lines ? "" : ": " + lines.error().message);
@@ -130,9 +146,10 @@ void expect_useful_verdicts(const std::vector<Case>& cases) {
     EXPECT_GE(std::ranges::count(exact, verdict, &Case::predicted), served / 50)
         << text_of(verdict);
   for (const std::string_view cause :
-       {"other-pods", "replica-lost", "failover", "no-fencing", "slow-failover", "no-quorum",
-        "no-place", "contested-room", "preempted", "no-controller", "not-evicted", "needs-fencing",
-        "device", "local-path", "host-data", "sole-copy"})
+       {"other-pods",  "replica-lost",  "failover",       "no-fencing", "slow-failover",
+        "no-quorum",   "no-place",      "contested-room", "preempted",  "no-controller",
+        "not-evicted", "needs-fencing", "device",         "local-path", "host-data",
+        "sole-copy",   "board-address", "dependency",     "job-fails",  "port"})
     EXPECT_GE(std::ranges::count(exact, cause, &Case::cause), 5) << cause;
 }
 
@@ -151,11 +168,14 @@ TEST(Apps, no_verdict_is_too_hopeful) {
 
 // A change of the generator gives these seeds other clusters.
 TEST(Apps, seeds_that_found_bugs) {
-  check_seed(2);    // pods that name a dead node were evicted and replaced in a loop
-  check_seed(43);   // the owner's NoExecute taint prevented the eviction from a dead node
-  check_seed(61);   // a StatefulSet in a rollout got its new template, not the predicted old one
-  check_seed(192);  // a pod that was preempted for anti-affinity came back before the preemptor
-  check_seed(319);  // a pod whose volume was being made on the dead board preempted elsewhere
+  check_seed(2, false);   // pods that name a dead node were evicted and replaced in a loop
+  check_seed(43, false);  // the owner's NoExecute taint prevented the eviction from a dead node
+  check_seed(61,
+             false);  // a StatefulSet in a rollout got its new template, not the predicted old one
+  check_seed(192,
+             false);  // a pod that was preempted for anti-affinity came back before the preemptor
+  check_seed(319,
+             false);  // a pod whose volume was being made on the dead board preempted elsewhere
 }
 
 TEST(Apps, a_seed_repeats) {

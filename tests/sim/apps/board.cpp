@@ -50,8 +50,10 @@ void Board::start_member_roles() {
                                                 .membership = [membership] { return membership; },
                                                 .pods = kubelet_.hooks()},
                    world_);
+  controllers::Config config;
+  config.load_balancer_pool = {std::string(address_pool)};
   controllers_.emplace(cluster_.connect("system:kube-controller-manager", "system:authenticated"),
-                       world_, controllers::Config(), nullptr);
+                       world_, config, nullptr);
   scheduler_.emplace(cluster_.connect("system:kube-scheduler", "system:authenticated"), world_,
                      scheduler::Config(), nullptr);
   scope_.spawn(storage_->run());

@@ -130,6 +130,14 @@ Task<bool> Kubelet::start(kube::ObjectPtr pod) {
     if (!co_await mount(pod, &volume, &container)) co_return false;
   for (const json::Value& each : json::items_of(*pod, "spec", "containers"))
     if (!co_await pull(std::string(json::get_string(each, "image")))) co_return false;
+  const json::Value& main = json::items_of(*pod, "spec", "containers")[0];
+  for (const json::Value& port : json::items_of(main, "ports"))
+    container.host_ports.push_back(json::get_int(port, "hostPort").value());
+  for (const json::Value& variable : json::items_of(main, "env")) {
+    std::string_view url = json::get_string(variable, "value");
+    if (url.starts_with("http://")) url.remove_prefix(url.find("//") + 2);
+    container.backend = url.substr(0, url.find('.'));
+  }
   std::ignore = co_await async::sleep_for(
       api_.clock(), dependencies_.random.between(transition_time_min, transition_time_max));
   containers_.emplace(kube::uid_of(*pod), std::move(container));

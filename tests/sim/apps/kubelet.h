@@ -20,6 +20,8 @@ struct Mount {
 struct Container {
   std::string app;
   std::vector<Mount> mounts;
+  std::string backend = {};
+  std::vector<std::int64_t> host_ports = {};
 };
 
 class Kubelet {

@@ -1,6 +1,6 @@
 #pragma once
-// What happens to each workload when a board dies. It looks only at containers and disks, and knows
-// no rule of scheduling, fencing or storage.
+// What happens to each workload when a board dies. It looks only at containers, disks and the
+// addresses of Services, and knows no rule of scheduling, fencing or storage.
 
 #include <map>
 #include <string>
@@ -9,11 +9,17 @@
 
 namespace tripod::apps_sim {
 
-/// A workload serves while one of its containers runs and gets its writes acknowledged.
-struct Observation {
+struct Availability {
   bool served_before = false;
   bool was_interrupted = false;
   bool serves_after = false;
+};
+
+/// A workload serves while one of its containers runs, gets its writes acknowledged, and reaches
+/// its backend.
+struct Observation : Availability {
+  /// By "host:port": its load balancer address, and the ports of the boards that had a container.
+  std::map<std::string, Availability> ports = {};
   /// Something that its containers have written is on no board that is on.
   bool has_lost_data = false;
 };

@@ -61,7 +61,8 @@ struct Draft {
 
 class Generator {
  public:
-  explicit Generator(std::uint64_t seed) : random_(seed) {}
+  Generator(std::uint64_t seed, bool has_services)
+      : random_(seed), service_random_(~seed), has_services_(has_services) {}
 
   Scenario run() && {
     add_boards();
@@ -153,6 +154,7 @@ class Generator {
     add_node_constraints(draft);
     add_pod_constraints(draft);
     add_tolerations(draft);
+    if (has_services_) add_services(draft);
     draft.append({"spec", "containers"}, draft.container.as_object());
     apps_.push_back(draft.name);
     if (draft.resource == resources::pods) {
@@ -162,7 +164,38 @@ class Generator {
     }
   }
 
+  void add_services(Draft& draft) {
+    if (!services_.empty() && service_random_.chance(0.25)) {
+      const std::string& name = services_[service_random_.below(services_.size())];
+      const std::string forms[] = {name, name + ".default:80", "http://" + name + ".default.svc/a"};
+      json::set(
+          draft.container, {"env"},
+          Array{Object{{"name", backend_variable}, {"value", forms[service_random_.below(3)]}}});
+    }
+    if (draft.resource == resources::pods && service_random_.chance(0.6))
+      draft.resource = resources::jobs;
+    if (draft.resource == resources::jobs || !service_random_.chance(0.5)) return;
+    constexpr const char* types[] = {"ClusterIP", "ClusterIP", "LoadBalancer", "LoadBalancer",
+                                     "NodePort"};
+    const std::string_view type = types[service_random_.below(std::size(types))];
+    Object spec{{"type", type},
+                {"selector", Object{{app_label, draft.name}}},
+                {"ports", Array{Object{{"port", 80}}}}};
+    if (type != "ClusterIP" && service_random_.chance(0.3)) spec["externalTrafficPolicy"] = "Local";
+    scenario_.objects.push_back(manifest(resources::services, draft.name, Object{{"spec", spec}}));
+    services_.push_back(draft.name);
+  }
+
+  /// Its work never ends.
+  void add_job(Draft& draft) {
+    json::set(draft.pod, {"spec", "restartPolicy"}, "Never");
+    Object spec{{"template", draft.pod}, {"backoffLimit", service_random_.chance(0.4) ? 0 : 6}};
+    if (service_random_.chance(0.3)) spec["podReplacementPolicy"] = "Failed";
+    scenario_.objects.push_back(manifest(draft.resource, draft.name, Object{{"spec", spec}}));
+  }
+
   void add_controller(Draft& draft) {
+    if (draft.resource == resources::jobs) return add_job(draft);
     Object& spec = draft.spec.as_object();
     spec["selector"] = selector_of(draft.name);
     spec["template"] = draft.pod;
@@ -301,7 +334,10 @@ class Generator {
   }
 
   sim::Random random_;
+  sim::Random service_random_;
+  bool has_services_;
   Scenario scenario_;
+  std::vector<std::string> services_;
   std::vector<std::string> nodes_;
   std::vector<std::string> apps_;
   std::string last_claim_;
@@ -310,8 +346,8 @@ class Generator {
 
 }  // namespace
 
-Scenario generate_scenario(std::uint64_t seed) {
-  return Generator(seed).run();
+Scenario generate_scenario(std::uint64_t seed, bool has_services) {
+  return Generator(seed, has_services).run();
 }
 
 }  // namespace tripod::apps_sim

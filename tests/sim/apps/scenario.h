@@ -51,6 +51,12 @@ struct Scenario {
   std::string board_off;            // it loses its power at the end; empty: none does
 };
 
-Scenario generate_scenario(std::uint64_t seed);
+/// The addresses of LoadBalancer Services.
+inline constexpr std::string_view address_pool = "10.0.0.200-10.0.0.229";
+/// A container works only while the Service in this variable does. That has its workload's name.
+inline constexpr std::string_view backend_variable = "BACKEND";
+
+/// Without `has_services`, it has no Services and no Jobs, and is otherwise the same.
+Scenario generate_scenario(std::uint64_t seed, bool has_services = true);
 
 }  // namespace tripod::apps_sim

@@ -354,14 +354,6 @@ TEST(Addresses, have_https_for_a_local_name) {
   EXPECT_THAT(s.app().addresses, testing::ElementsAre("https://web.local"));
 }
 
-TEST(Addresses, of_a_board_do_not_move) {
-  Scene s;
-  s.web(host_port);
-  EXPECT_EQ(s.app().failures.back().cause, "board-address");
-  s.expose("web");
-  EXPECT_EQ(s.app().failures.back().cause, "failover");
-}
-
 TEST(Pauses, depend_on_the_drain) {
   Scene s;
   s.web("tolerations: [{operator: Exists, effect: NoExecute}]");
