@@ -11,10 +11,12 @@
 #include "firmware/cli/terminal.h"
 #include "firmware/management/commit.h"
 #include "firmware/management/version.h"
+#include "firmware/protocol/requests/apps.h"
 #include "firmware/protocol/requests/export.h"
 #include "firmware/protocol/requests/import.h"
 #include "platform/base/text.h"
 #include "platform/boards/system/host_services.h"
+#include "platform/ini/edit_distance.h"
 #include "platform/linux/signals.h"
 
 namespace tripod::cli {
@@ -62,13 +64,27 @@ Result<Output> perform(const CommandRow& row, const protocol::CommandLine& line)
   });
 }
 
+/// For a command whose name also begins those of others.
+std::string hint_of_verbs(const CommandRow& parent) {
+  std::vector<std::string_view> verbs;
+  for (const CommandRow& row : all_commands()) {
+    if (row.first_word() == parent.name() && row.name() != parent.name() &&
+        !row.type.summary.empty())
+      verbs.push_back(row.name().substr(parent.name().size() + 1));
+  }
+  if (verbs.empty()) return {};
+  return std::format("\nA verb must follow \"{}\" directly: {}", parent.name(), join(verbs, ", "));
+}
+
 /// `given`: what follows the first word of the command.
 int run_row(const CommandRow& row, std::string_view program, std::span<const std::string> given) {
   const auto arguments = given.subspan(split(row.name(), ' ').size() - 1);
   if (const Program* own = std::get_if<Program>(&row.run)) return (*own)(program, arguments);
   const auto parsed = parse_arguments(row.type, arguments);
   if (!parsed) {
-    wrong_usage(printable(std::format("{}: {}", row.name(), parsed.error().message)), row.name());
+    wrong_usage(
+        printable(std::format("{}: {}{}", row.name(), parsed.error().message, hint_of_verbs(row))),
+        row.name());
     return usage_exit_code(row, given);
   }
   for (const std::string& warning : parsed->warnings) print_warning(warning);
@@ -84,6 +100,28 @@ int run_row(const CommandRow& row, std::string_view program, std::span<const std
   return output->exit_code;
 }
 
+/// In release 0.4.0, `tripod apps start` showed the application of that name.
+bool names_application(const CommandRow& row, std::span<const std::string> arguments) {
+  if (row.first_word() != protocol::ShowApps::command || row.name() == row.first_word() ||
+      row.name() == protocol::AcceptRisk::command)
+    return false;
+  return !parse_arguments(row.type, arguments.subspan(2)) &&
+         parse_arguments(protocol::request_type<protocol::ShowApps>(), arguments.subspan(1));
+}
+
+int unknown_command(std::string_view word) {
+  std::string_view best;
+  std::size_t best_distance = std::min<std::size_t>(3, word.size());
+  for (const CommandRow& row : all_commands()) {
+    const std::size_t distance = ini::edit_distance(word, row.first_word());
+    if (row.type.summary.empty() || distance >= best_distance) continue;
+    best = row.first_word();
+    best_distance = distance;
+  }
+  return wrong_usage(std::format("unknown command \"{}\"{}", word,
+                                 best.empty() ? "" : std::format("; did you mean \"{}\"?", best)));
+}
+
 }  // namespace
 
 int dispatch(std::string_view program, std::span<const std::string> arguments) {
@@ -97,7 +135,10 @@ int dispatch(std::string_view program, std::span<const std::string> arguments) {
     return print_help(program, arguments);
   if (command == "--help" || command == "-h") return print_help(program, arguments.subspan(1));
   if (command == "--version") return print_version(program, {});
-  if (const auto row = find_command(arguments)) return run_row(*row, program, arguments.subspan(1));
+  if (auto row = find_command(arguments)) {
+    if (names_application(*row, arguments)) row = find_command(arguments.first(1));
+    return run_row(*row, program, arguments.subspan(1));
+  }
   std::vector<std::string_view> verbs;
   int exit_code = exit_usage;
   for (const CommandRow& row : all_commands()) {
@@ -105,7 +146,7 @@ int dispatch(std::string_view program, std::span<const std::string> arguments) {
     verbs.push_back(row.name().substr(command.size() + 1));
     exit_code = usage_exit_code(row, arguments.subspan(1));
   }
-  if (verbs.empty()) return wrong_usage(std::format("unknown command \"{}\"", command));
+  if (verbs.empty()) return unknown_command(command);
   std::string expected = join(verbs, ", ");
   if (verbs.size() > 1) expected.replace(expected.rfind(','), 1, " or");
   wrong_usage(std::format("{}: expected {}", command, expected), command);
@@ -145,7 +186,7 @@ int wrong_usage(std::string_view message, std::string_view command) {
 
 int print_help(std::string_view, std::span<const std::string> arguments) {
   const std::string text = arguments.empty() ? whole_usage() : help_of(arguments);
-  if (text.empty()) return wrong_usage(std::format("unknown command \"{}\"", arguments[0]));
+  if (text.empty()) return unknown_command(arguments[0]);
   put(stdout, text);
   return 0;
 }

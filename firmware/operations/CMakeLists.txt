@@ -2,6 +2,10 @@ tripod_library(operations COLD
   SOURCES
     catalog.cpp
     operations.cpp
+    app_control/app_plans.cpp
+    app_control/claim_deletion.cpp
+    app_control/commands.cpp
+    app_control/workload_edits.cpp
     apps/app_table.cpp
     apps/apps.cpp
     apps/pauses.cpp

@@ -2,6 +2,7 @@
 
 #include "firmware/migration/export/export.h"
 #include "firmware/migration/import/import.h"
+#include "firmware/operations/app_control/commands.h"
 #include "firmware/operations/apps/apps.h"
 #include "firmware/operations/cluster/local_ca.h"
 #include "firmware/operations/deploy/deploy.h"
@@ -20,6 +21,12 @@ constexpr CatalogEntry catalog_entries[] = {
     catalog_entry<status>(Topic::troubleshooting),
     catalog_entry<show_apps>(Topic::troubleshooting),
     catalog_entry<accept_risk>(Topic::troubleshooting, ConsoleUse::job),
+    catalog_entry<restart_app>(Topic::troubleshooting, ConsoleUse::job),
+    catalog_entry<stop_app>(Topic::troubleshooting, ConsoleUse::job),
+    catalog_entry<start_app>(Topic::troubleshooting, ConsoleUse::job),
+    catalog_entry<change_tag>(Topic::troubleshooting, ConsoleUse::job),
+    catalog_entry<remove_app>(Topic::troubleshooting, ConsoleUse::job),
+    catalog_entry<delete_claim>(Topic::troubleshooting, ConsoleUse::job),
     catalog_entry<dashboard>(Topic::troubleshooting),
     catalog_entry<test_alerts>(Topic::troubleshooting, ConsoleUse::job),
     catalog_entry<console_enable>(Topic::troubleshooting),

@@ -5,6 +5,7 @@
 
 #include "platform/base/check.h"
 #include "platform/base/text.h"
+#include "platform/ini/edit_distance.h"
 #include "platform/ini/form.h"
 #include "platform/ini/redact.h"
 
@@ -226,23 +227,6 @@ std::string expectation(const Setting& setting) {
   return "something else";
 }
 
-/// Levenshtein distance; for short names.
-std::size_t distance(std::string_view a, std::string_view b) {
-  std::vector<std::size_t> row(b.size() + 1);
-  for (std::size_t j = 0; j <= b.size(); ++j) row[j] = j;
-  for (std::size_t i = 1; i <= a.size(); ++i) {
-    std::size_t diagonal = row[0];
-    row[0] = i;
-    for (std::size_t j = 1; j <= b.size(); ++j) {
-      std::size_t above = row[j];
-      std::size_t changed = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
-      row[j] = std::min({changed, above + 1, row[j - 1] + 1});
-      diagonal = above;
-    }
-  }
-  return row[b.size()];
-}
-
 bool has_section(std::span<const Setting> settings, std::string_view section) {
   return std::ranges::contains(settings, section, &Setting::section);
 }
@@ -276,7 +260,7 @@ std::string suggestion(std::span<const Setting> settings, const Entry& entry) {
   for (const Setting& setting : settings) {
     if (section_known && setting.section != entry.section) continue;
     const std::string_view candidate = section_known ? setting.key : setting.section;
-    const std::size_t d = distance(candidate, section_known ? entry.key : entry.section);
+    const std::size_t d = edit_distance(candidate, section_known ? entry.key : entry.section);
     if (d < best_distance) {
       best = candidate;
       best_distance = d;

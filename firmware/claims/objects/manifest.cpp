@@ -32,11 +32,14 @@ Result<> add_manifest_object(json::Value object, std::vector<json::Value>& objec
   const std::size_t number = objects.size() + 1;
   const std::string kind(json::get_string(object, "kind"));
   const std::string_view version = json::get_string(object, "apiVersion");
+  if (kind.empty() && json::get_object(object, "services") != nullptr)
+    return refuse({.remedies = {remedy::external(
+                       "read docs/how-to/compose.md",
+                       "follow the manual's page \"Turn a Compose file into a manifest\"")}},
+                  "a Compose file is no manifest");
   if (kind.empty() || version.empty())
-    return refuse(
-        "object {} needs an apiVersion and a kind; a Compose file or the values of a "
-        "chart are no manifest",
-        number);
+    return refuse("object {} needs an apiVersion and a kind; the values of a chart are no manifest",
+                  number);
   if (!is_api_version(version))
     return refuse("object {} has the apiVersion \"{}\"; expected one such as apps/v1", number,
                   version);

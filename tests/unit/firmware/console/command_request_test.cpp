@@ -34,6 +34,13 @@ TEST(CommandRequest, offers_only_these_commands_and_fields) {
       "backup: now passphrase-file* no-volumes",
       "alerts test:",
       "apps accept: APP VERDICT",
+      "apps change-tag: APP TAG container",
+      "apps delete-claim: NAMESPACE/CLAIM",
+      "apps remove: APP",
+      "apps restart: APP",
+      "apps start: APP",
+      "apps stop: APP",
+
       "backup list:",
       "board add: role name with address force",
       "board remove: NAME force",

@@ -4,7 +4,7 @@ tripod_test(firmware_operations_test LABEL unit
   DEPS tripod_cli tripod_node_config dep_lzma)
 
 tripod_test(firmware_objects_test LABEL unit
-  SOURCES deploy_test.cpp manifest_test.cpp objects_test.cpp
+  SOURCES deploy_test.cpp manifest_test.cpp objects_test.cpp workload_edits_test.cpp
   DEPS tripod_operations)
 tripod_test(firmware_upgrade_notes_test LABEL unit SOURCES upgrade_notes_test.cpp DEPS tripod_operations)
 target_include_directories(firmware_upgrade_notes_test PRIVATE ${CMAKE_BINARY_DIR}/generated)
