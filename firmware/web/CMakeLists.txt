@@ -6,7 +6,7 @@ set(files
   lib/urls.js
   operations/access.js operations/applications.js operations/backups.js operations/boards.js operations/labels.js
   operations/operation_form.js operations/progress.js operations/remedies.js operations/results.js
-  operations/settings.js
+  operations/app_control.js operations/settings.js
   pages/access/credentials.js pages/access/keys.js pages/alerts.js pages/applications/application.js
   pages/applications/deploy.js pages/applications/list.js pages/applications/pod.js pages/backups/restore.js
   pages/backups/server.js pages/backups/summary.js pages/boards/board.js pages/boards/disk.js pages/boards/list.js

@@ -113,6 +113,8 @@ interface Problem {
   message: string;
   fix: string;
   remedies: Remedy[];
+  impact?: string;
+  app?: string;
 }
 
 interface Remedy {
@@ -195,6 +197,10 @@ interface App {
   accepted: boolean;
   warning?: string;
   failures: BoardFailure[];
+  ports: {address: string, verdict: string}[];
+  dependencies: string[];
+  images: {container: string, image: string}[];
+  stopped: boolean;
 }
 
 interface BlankBoard {

@@ -91,3 +91,12 @@ def test_a_pasted_manifest_is_corrected_and_its_pod_tells_why_it_fails(t):
     for shown in ("<img src=x> no database", "Ended with code 3", "Scheduled"):
         owner.read(shown)
     owner.look("pod")
+    owner.press("History")
+    owner.read("Deploy broken")
+
+
+def test_alerts_reach_a_local_name_without_more_settings(t):
+    lab = t.cluster
+    lab.tripod("config", "set", "alerts.webhook=https://notes.local/")
+    assert lab.tripod("alerts", "test", check=False).out.count("notes.local answered with 501") == 3  # the page takes no POST
+    assert "CircularDependency" in {each["id"] for each in lab.status()["problems"]}

@@ -18,7 +18,7 @@ STRESS = {"outside", "fairness", "etcdctl_load", "attack_api", "api_bench", "bal
           "apps_commands", "apps_verdicts", "console_apps", "local_authority", "local_names_lan", "ingress_kinds", "kubelet_certificates",
           "tools_drill", "backup_routes", "backup_starts", "manage_mistakes",
           "storage_classes", "migrate_data", "migrate_export", "migrate_import", "migrate_stalls", "tls_ciphers",
-          "kubelet_forms", "kubelet_forms_original", "pod_certificate_renewal"}
+          "kubelet_forms", "kubelet_forms_original", "pod_certificate_renewal", "apps_problems", "console_remedies"}
 STRESS_PEERS = ["go", "go-kubernetes", "go-tls", "ntfy", "avahi"]  # no other tier needs them
 
 TIERS = ("smoke", "ci", "stress")

@@ -75,7 +75,7 @@ export const status = resource("status", 2);
 export const settings = resource("settings", 30);
 /** @type {Resource<{jobs: Job[], absent: string[]}>} */
 export const pastJobs = resource("history", 15);
-/** @type {Resource<{apps: App[]}>} */
+/** @type {Resource<{apps: App[], unusedClaims?: string[]}>} */
 export const applications = resource("apps", 10);
 /** @type {Resource<{items: ClusterEvent[], truncated: boolean}>} */
 export const events = resource("events", 3);

@@ -16,6 +16,9 @@ function titleOfChange(names, flags) {
   return `${verb} ${countOf(names.length, "setting")}`;
 }
 
+/** @type {(id?: string) => string} */
+const shortName = (id = "") => id.replace(/\/.*\//, "/");
+
 /** @type {Record<string, (args: string[], flags: Record<string, string>) => string>} */
 const TITLES = {
   "address remove": () => "Remove the cluster's address",
@@ -24,6 +27,12 @@ const TITLES = {
   "alerts test": () => "Send a test alert",
   "apps accept": ([app, risk]) =>
     risk === "none" ? `Warn of ${app} again` : `Accept the risk of ${app}`,
+  "apps change-tag": ([app, tag]) => `Change ${shortName(app)} to the tag ${tag}`,
+  "apps delete-claim": ([claim]) => `Delete the claim ${claim}`,
+  "apps remove": ([app]) => `Remove ${shortName(app)}`,
+  "apps restart": ([app]) => `Restart ${shortName(app)}`,
+  "apps start": ([app]) => `Start ${shortName(app)}`,
+  "apps stop": ([app]) => `Stop ${shortName(app)}`,
   "backup": (_, {now}) => now ? "Back up" : "Back up to a file",
   "backup list": () => "List the backups",
   "board add": () => "Add a board",
@@ -38,7 +47,8 @@ const TITLES = {
   "certs rotate": (_, {finish}) => `Replace the cluster's keys, step ${finish ? 2 : 1}`,
   "config apply": ([board]) => `Edit the settings of ${board}`,
   "config set": titleOfChange,
-  "deploy": (_, {remove}) => remove ? "Remove an application" : "Deploy an application",
+  "deploy": ([file = ""], {remove}) =>
+    `${remove ? "Remove" : "Deploy"} ${file.match(/^manifest-(.+)/)?.[1] ?? "an application"}`,
   "disk remove": ([board]) => `Delete files on ${board}`,
   "move": () => "Move to another network",
   "reboot": ([board = "all boards"]) => `Reboot ${board}`,

@@ -7,6 +7,8 @@ import {otherConsole} from "../lib/jobs.js";
 import {pathOf} from "../lib/router.js";
 import {info} from "../lib/session.js";
 import {changePassword, renewCertificates, repairLocalCA, replaceLocalCA} from "./access.js";
+import {acceptDependency, changeTag, deleteClaim, restartApp, startApp, stopApp}
+  from "./app_control.js";
 import {cancelReplication, replicateClaim} from "./applications.js";
 import {backUpNow, backUpToFile, promoteVolume, repairVolume, restoreAsAdvised, undoRestore}
   from "./backups.js";
@@ -27,6 +29,7 @@ function settingButton([assignment], {command, advice, flags, needsInput}) {
   /** @param {string} present */
   const propose = (present) => {
     if (name === "board.kernel-arguments") return `${present} ${value.join("=")}`.trim();
+    if (name === "board.nameservers" && needsInput) return value.join().replace(/IP$/, "");
     return needsInput ? present : value.join("=");
   };
   return action(`${capitalized(advice)}…`, () => changeSetting(name, flags.board, propose));
@@ -35,6 +38,18 @@ function settingButton([assignment], {command, advice, flags, needsInput}) {
 /** @type {Record<string, (args: string[], remedy: Remedy) => Child>} */
 const BUTTONS = {
   "alerts test": () => pageLink("Open the alerts", "alerts"),
+  "apps": ([id]) => id
+    ? pageLink("See its pods, events and logs", "applications", ...id.split("/"))
+    : pageLink("See the applications", "applications"),
+  "apps accept": ([id, risk]) =>
+    risk === "dependency" && action("Accept that…", () => acceptDependency(id)),
+  "apps change-tag": ([id, tag], {advice, flags, needsInput}) => action(`${capitalized(advice)}…`,
+    () => changeTag(id, needsInput ? "" : tag, flags.container)),
+  "apps delete-claim": ([claim]) =>
+    action(`Delete the claim ${claim}…`, () => deleteClaim(claim), "danger"),
+  "apps restart": ([id]) => action("Restart it…", () => restartApp(id)),
+  "apps start": ([id]) => action("Start it", () => startApp(id)),
+  "apps stop": ([id]) => action("Stop it…", () => stopApp(id)),
   "backup": (_, {flags}) =>
     flags.now ? action("Back up now", backUpNow) : action("Back up to a file…", backUpToFile),
   "board add": (_, {flags}) => action("Add a board…", () => addBoard(flags.role)),
@@ -73,8 +88,8 @@ const BUTTONS = {
 };
 
 /** The commands whose buttons ask for the value that a placeholder stands for. */
-const TAKE_INPUT = ["backup", "board add", "config set", "move", "update", "volume repair",
-  "volume restore"];
+const TAKE_INPUT = ["apps change-tag", "backup", "board add", "config set", "move", "update",
+  "volume repair", "volume restore"];
 
 /**
  * Nothing for mere advice, and for a command that the console does not offer.

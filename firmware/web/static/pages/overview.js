@@ -12,7 +12,8 @@ import {Resource, answers, boards, localName, pastJobs, status} from "../lib/sto
 import {isKitSaved, saveKit} from "../operations/access.js";
 import {boardTiles} from "../views/board_tiles.js";
 import {problemCard} from "../views/problems.js";
-import {appLink, hasRisk, verdictBadge, verdictTitle} from "../views/verdicts.js";
+import {appLink, downFirst, hasRisk, readiness, verdictBadge, verdictTitle}
+  from "../views/verdicts.js";
 import {jobRows} from "./history.js";
 
 const hasSchedule = () => boards().some((board) => board.backupSeconds);
@@ -71,9 +72,12 @@ function health(cluster) {
   const problems = cluster.problems.filter(({id}) => !hidden.includes(id));
   const {level, sentence} = cluster.survival;
   const count = problems.length;
+  const impacts = [...new Set(problems.map(({impact}) => impact).filter(Boolean))];
   return [
     element("section", {id: "survival", class: `verdict ${level}`}, icon(level),
       element("div", {}, element("h2", {}, sentence),
+        impacts.map((impact) =>
+          impact.split("\n").map((line, index) => paragraph(index ? line : strong(line)))),
         paragraph(count ? `${countOf(count, "problem")} to look at.` : "There are no problems."))),
     problemCard(problems),
     tasks,
@@ -89,9 +93,9 @@ function applicationRisks(verdicts) {
       buttons(actionLink("/applications/deploy", "Deploy an application")));
   }
   if (!apps) return verdicts.error && card("Applications", loaded(verdicts, () => []));
-  const risky = apps.filter((app) => hasRisk(app) && !app.accepted);
+  const risky = downFirst(apps.filter((app) => hasRisk(app) && !app.accepted));
   return risky.length > 0 && card("Applications at risk", loaded(verdicts,
-    () => table(risky, {"Application": appLink, [verdictTitle()]: verdictBadge})));
+    () => table(risky, {"Application": appLink, "State": readiness, [verdictTitle()]: verdictBadge})));
 }
 
 function unfinishedSetup() {

@@ -9,14 +9,14 @@ import {remedyList} from "../operations/remedies.js";
 const SEVERITIES = ["error", "warning", "notice"];
 
 /** @param {Problem} problem */
-const problemRow = ({id, subject, severity, title, detail, message, fix, remedies}) =>
+const problemRow = ({id, subject, severity, title, detail, message, fix, remedies, app}) =>
   row({key: `${id} ${subject}`, tone: severity}, [
     element("span", {class: "unseen"}, `${capitalized(severity)}: `),
     strong(title ?? subject),
-    !title?.endsWith(detail) && muted(sentence(detail ?? message)),
+    !title?.endsWith(detail) && muted(sentence(app ? message : detail ?? message)),
     // Whoever has started the dashboard has the command, too.
     isReadOnly() ? code(fix) : remedyList(remedies),
-    detail !== message && more("Technical details", muted(message)),
+    !app && detail !== message && more("Technical details", muted(message)),
   ]);
 
 /** @param {Problem[]} problems */

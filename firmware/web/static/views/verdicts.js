@@ -1,7 +1,7 @@
 // What happens to an application if a board dies, and what the owner can do about it.
 
 import {action} from "../components/dialog.js";
-import {badge, link, muted, paragraph, row, rows, strong} from "../components/layout.js";
+import {badge, link, muted, paragraph, row, rows, strong, table} from "../components/layout.js";
 import {element} from "../lib/dom.js";
 import {ago} from "../lib/format.js";
 import {pathOf} from "../lib/router.js";
@@ -34,15 +34,26 @@ export const hasRisk = ({verdict}) => ["unknown", "stops", "loses-data"].include
 export const appLink = ({namespace, kind, name}) =>
   link(pathOf("applications", namespace, kind, name), name);
 
+/** @type {(app: App) => boolean} */
+const isDown = ({kind, ready, wanted}) => !kind.endsWith("Job") && wanted > 0 && ready === 0;
+/** @type {(apps: App[]) => App[]} */
+export const downFirst = (apps) => [...apps.filter(isDown), ...apps.filter((app) => !isDown(app))];
+
 /** @param {App} app */
-export function verdictBadge({verdict, accepted}) {
+export function verdictBadge(app) {
+  const {verdict, accepted} = app;
+  if (isDown(app) && verdict !== "loses-data") return badge("error", "Down now");
   const [tone, text] = VERDICTS[verdict];
   return accepted ? badge("neutral", `${text} (accepted)`) : badge(tone, text);
 }
 
 /** @type {(app: App) => HTMLElement} */
-export const readiness = ({ready, wanted}) =>
-  badge(ready < wanted ? "warning" : wanted ? "good" : "neutral", `${ready} of ${wanted} ready`);
+export const readiness = (app) => {
+  const {ready, wanted, stopped} = app;
+  if (stopped && !wanted) return badge("neutral", "Stopped");
+  const tone = ready < wanted ? "warning" : wanted ? "good" : "neutral";
+  return badge(isDown(app) ? "error" : tone, `${ready} of ${wanted} ready`);
+};
 
 /** @param {AppBackup} backup */
 export function lastBackup({state, time}) {
@@ -50,19 +61,32 @@ export function lastBackup({state, time}) {
   return [BACKUP_STATES[state] && badge(...BACKUP_STATES[state]), time && ` ${ago(time)}`];
 }
 
-/** @type {(address: string) => HTMLElement} */
-const addressLine = (address) => paragraph(/^https?:\/\/[^*]+$/.test(address)
-  ? element("a", {href: address, target: "_blank", rel: "noreferrer"}, address)
-  : address);
+/**
+ * An address stays on one line, unless it is wider than its column may be.
+ * @type {(address: string) => HTMLElement}
+ */
+const addressText = (address) => /^https?:\/\/[^*]+$/.test(address)
+  ? element("a", {href: address, target: "_blank", rel: "noreferrer", class: "address"}, address)
+  : element("span", {class: "address"}, address);
 
 /** @type {(app: App) => Child} */
-export const addressesOf = ({addresses}) => addresses.length ? addresses.map(addressLine) : "None";
+export const addressesOf = ({addresses}) =>
+  addresses.length ? addresses.map((address) => paragraph(addressText(address))) : "None";
+
+/** @type {(app: App) => Child} */
+export const portTable = ({ports}) => table(ports, {
+  "Address": ({address}) => addressText(address),
+  [verdictTitle()]: ({verdict}) => badge(...VERDICTS[verdict]),
+});
 
 /**
  * Boards whose loss has the same effect share a row.
  * @param {App} app
  */
-export function failureRows({failures}) {
+export function failureRows({failures: all}) {
+  // That a pod restarts elsewhere is no good news if its address dies.
+  const failures = all.filter(({cause, board}) => cause !== "failover" ||
+    !all.some((other) => other.board === board && other.cause === "board-address"));
   /** @type {(failure: BoardFailure) => string} */
   const keyOf = ({verdict, reason}) => `${verdict} ${reason}`;
   return rows([...new Set(failures.map(keyOf))].map((key) => {

@@ -9,6 +9,15 @@ import {settings} from "../../lib/store.js";
 import {hasLocalNames, setUpIngress} from "../../operations/applications.js";
 import {operationForm} from "../../operations/operation_form.js";
 
+/**
+ * The history shows this name. It is the first one in the text, which is usually the application's.
+ * @param {string} manifest
+ */
+function fileNameOf(manifest) {
+  const name = /\bname"?:\s*["']?([a-z0-9][-a-z0-9]{0,62})/.exec(manifest)?.[1];
+  return name ? `manifest-${name}` : "manifest";
+}
+
 /** @param {HTMLTextAreaElement} field */
 async function insertExample(field) {
   const response = await fetch("/examples/notes.yaml");
@@ -47,7 +56,8 @@ export function deployPage() {
           {hint: "Claims and their data stay, unless an operator deletes them."}))],
       verb: "Start the dry run",
       command: ({manifest: text, namespace, remove}) => ({
-        command: "deploy", args: ["manifest"], files: {manifest: text}, flags: {namespace, remove},
+        command: "deploy", args: [fileNameOf(text)], files: {[fileNameOf(text)]: text},
+        flags: {namespace, remove},
       }),
       next: buttons(link("/applications", "See the applications", "button primary")),
     })),

@@ -1,22 +1,23 @@
 // All applications, and whether each would survive the loss of a board.
 
 import {action, actionLink, showDialog} from "../../components/dialog.js";
-import {badge, buttons, card, facts, muted, pageHeader, paragraph, row, rows, strong, table, view}
-  from "../../components/layout.js";
+import {badge, box, buttons, card, facts, muted, pageHeader, paragraph, row, rows, strong, table,
+  view} from "../../components/layout.js";
 import {live} from "../../lib/dom.js";
 import {sentence} from "../../lib/format.js";
 import {applications, resource, settings} from "../../lib/store.js";
+import {deleteClaim} from "../../operations/app_control.js";
 import {hasLocalNames, removeOldData, runsTraefik, setUpIngress}
   from "../../operations/applications.js";
 import {presentAuthorities, trustAdvice} from "../../views/trust.js";
-import {addressesOf, appLink, lastBackup, readiness, verdictBadge, verdictTitle}
+import {addressesOf, appLink, downFirst, lastBackup, readiness, verdictBadge, verdictTitle}
   from "../../views/verdicts.js";
 
 /** @param {{apps: App[]}} list */
-const appTable = ({apps}) => table(apps, {
+const appTable = ({apps}) => table(downFirst(apps), {
   "Application": (app) => [appLink(app), muted(`${app.kind} in ${app.namespace}`)],
   "Addresses": addressesOf,
-  "State": (app) => [readiness(app), app.warning && muted(app.warning)],
+  "State": (app) => [readiness(app), app.warning && box("remark", muted(app.warning))],
   "Last backup": ({backup}) => lastBackup(backup),
   [verdictTitle()]: verdictBadge,
 }, "There is no application yet.");
@@ -51,11 +52,19 @@ function oldData() {
       action("Delete the old data…", () => removeOldData(claim), "danger")))));
 }
 
+function unusedClaims() {
+  const claims = applications.read()?.unusedClaims ?? [];
+  return claims.length > 0 && card("Claims that no application uses", rows(claims.map((claim) =>
+    row({key: claim, tone: "neutral"}, [strong(claim)],
+      action("Delete the claim…", () => deleteClaim(claim), "danger")))));
+}
+
 /** @type {Page} */
 export const applicationsPage = () => [
   pageHeader("Applications", "Where they are, and whether they would survive.",
     actionLink("/applications/deploy", "Deploy an application", "primary")),
   card("All applications", view(applications, appTable)),
+  live(unusedClaims),
   live(oldData),
   card("Names and HTTPS", view(settings, names)),
 ];
