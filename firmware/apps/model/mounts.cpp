@@ -128,4 +128,15 @@ std::vector<Mount> mounts_of(const Snapshot& snapshot, std::string_view name_spa
   return mounts;
 }
 
+std::vector<Mount> ephemeral_mounts_of(const Snapshot& snapshot, const json::Value& pod) {
+  std::vector<Mount> mounts;
+  for (const json::Value& volume : json::items_of(pod, "spec", "volumes")) {
+    if (json::find(volume, "ephemeral") == nullptr) continue;
+    const std::string claim =
+        std::format("{}-{}", kube::name_of(pod), json::get_string(volume, "name"));
+    mounts.push_back(mount_of_claim(snapshot, kube::namespace_of(pod), claim));
+  }
+  return mounts;
+}
+
 }  // namespace tripod::apps

@@ -34,5 +34,7 @@ Mount mount_of_claim(const Snapshot& snapshot, std::string_view name_space, std:
 /// Leaves out the volumes that are the same on every node. `pod` may be a template.
 std::vector<Mount> mounts_of(const Snapshot& snapshot, std::string_view name_space,
                              const json::Value& pod);
+/// The claims that were made for the ephemeral volumes of a pod. Their data end with it.
+std::vector<Mount> ephemeral_mounts_of(const Snapshot& snapshot, const json::Value& pod);
 
 }  // namespace tripod::apps

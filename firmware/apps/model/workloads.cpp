@@ -146,6 +146,7 @@ bool WorkloadReader::count_missing_pod(Workload& workload) {
 Pod* WorkloadReader::add_pod(Workload& workload, const json::Value& object,
                              const kube::Resource* controller) {
   Pod pod{.mounts = mounts_of(snapshot_, kube::namespace_of(object), object),
+          .ephemeral_mounts = ephemeral_mounts_of(snapshot_, object),
           .controller = controller};
   const std::string node(json::get_string(object, "spec", "nodeName"));
   pod.is_ready =

@@ -24,6 +24,7 @@ struct Pod {
   scheduler::PodPtr info = {};
   bool is_ready = false;
   std::vector<Mount> mounts = {};
+  std::vector<Mount> ephemeral_mounts = {};    // it needs them only until it is replaced
   const kube::Resource* controller = nullptr;  // null: none of workload_resources
   /// Its successor; for a pod without a node, itself. Replicas share one. Null: there is none.
   std::shared_ptr<const NewPod> next = {};

@@ -223,6 +223,7 @@ Scenario simulate(const Model& model, const std::string& board, Outage outage) {
         if (pod.next) waiting.push_back(&pod);
       } else {
         scenario.fates[&pod] = check_dependencies(scenario, pod.mounts, node);
+        scenario.fates[&pod].raise_to(check_dependencies(scenario, pod.ephemeral_mounts, node));
         scenario.nodes.at(node).place(pod.info);
         running.push_back(&pod);
       }

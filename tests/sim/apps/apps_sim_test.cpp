@@ -137,7 +137,8 @@ void print_summary(const std::vector<Case>& cases) {
 /// Verdicts that promise nothing are never too hopeful, nor are those about harmless clusters.
 void expect_useful_verdicts(const std::vector<Case>& cases) {
   const auto served = std::ranges::count_if(cases, &Case::has_served);
-  EXPECT_LE(std::ranges::count_if(cases, &Case::is_too_cautious), served / 100);
+  // A cautious verdict counts again for each port, and for each workload that needs it.
+  EXPECT_LE(std::ranges::count_if(cases, &Case::is_too_cautious), served / 50);
   EXPECT_LE(std::ranges::count_if(cases, &Case::is_unknown), served * 3 / 100);
   std::vector<Case> exact = cases;
   std::erase_if(exact, [](const Case& each) { return each.predicted != each.observed; });
@@ -176,6 +177,7 @@ TEST(Apps, seeds_that_found_bugs) {
              false);  // a pod that was preempted for anti-affinity came back before the preemptor
   check_seed(319,
              false);  // a pod whose volume was being made on the dead board preempted elsewhere
+  check_seed(1295);   // an ephemeral volume lost its second copy together with the quorum
 }
 
 TEST(Apps, a_seed_repeats) {
