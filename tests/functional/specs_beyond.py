@@ -108,7 +108,7 @@ def test_a_signed_request_is_backdated_by_five_minutes(t):
         "signerName": "kubernetes.io/kube-apiserver-client", "expirationSeconds": 600, "usages": ["client auth"],
         "request": base64.b64encode(request.encode()).decode()}})
     t.kubectl("certificate", "approve", "guest")
-    signed = t.eventually("it is signed", lambda: t.get(f"{path}/guest")["status"].get("certificate"))
+    signed = t.eventually("it is signed", lambda: t.get(f"{path}/guest")["status"].get("certificate"), 90)  # after a new election
     dates = run(["openssl", "x509", "-noout", "-dates"], stdin=base64.b64decode(signed).decode()).out
     start, end = (ssl.cert_time_to_seconds(line.partition("=")[2]) for line in dates.splitlines())
     assert end - start == 900 and start < time.time() < end, dates
