@@ -1,9 +1,6 @@
 #include "platform/pki/authority.h"
 
-#include <mbedtls/ecp.h>
-#include <mbedtls/error.h>
 #include <mbedtls/oid.h>
-#include <mbedtls/pk.h>
 #include <mbedtls/x509_crt.h>
 #include <mbedtls/x509_csr.h>
 
@@ -15,6 +12,7 @@
 
 #include "platform/base/check.h"
 #include "platform/base/hash/sha256.h"
+#include "platform/pki/key.h"
 #include "platform/pki/names.h"
 #include "platform/pki/validity.h"
 #include "platform/pki/x509/trust_store.h"
@@ -24,19 +22,6 @@ namespace {
 
 constexpr std::size_t pem_bytes_max = 8192;
 constexpr std::size_t serial_bytes = 16;
-
-int draw(void* entropy, unsigned char* out, std::size_t size) {
-  static_cast<os::Entropy*>(entropy)->fill(std::as_writable_bytes(std::span(out, size)));
-  return 0;
-}
-
-struct Key {
-  mbedtls_pk_context context;
-  Key() { mbedtls_pk_init(&context); }
-  ~Key() { mbedtls_pk_free(&context); }
-  Key(const Key&) = delete;
-  Key& operator=(const Key&) = delete;
-};
 
 struct Certificate {
   mbedtls_x509_crt context;
@@ -54,12 +39,6 @@ struct Writer {
   Writer& operator=(const Writer&) = delete;
 };
 
-std::unexpected<Error> failed(std::string_view doing, int code) {
-  std::array<char, 128> text{};
-  mbedtls_strerror(code, text.data(), text.size());
-  return fail(ErrorCode::invalid, std::format("{}: {}", doing, text.data()));
-}
-
 /// "20261121090842", as the library wants it.
 std::string compact(WallTime time) {
   std::string text = to_rfc3339(time);
@@ -73,29 +52,13 @@ const unsigned char* pem_data(const std::string& pem) {
 
 Result<> load(const KeyPair& pair, Certificate& certificate, Key& key, os::Entropy& entropy) {
   TRY(x509::append_certificates(certificate.context, pair.certificate_pem));
-  int code = mbedtls_pk_parse_key(&key.context, pem_data(pair.key_pem), pair.key_pem.size() + 1,
-                                  nullptr, 0, draw, &entropy);
-  if (code != 0) return failed("reading the authority's key", code);
-  code = mbedtls_pk_check_pair(&certificate.context.pk, &key.context, draw, &entropy);
-  if (code != 0) return failed("the authority's certificate and key do not belong together", code);
+  if (const Result<> read = key.read_private(pair.key_pem, entropy); !read)
+    return wrap("the authority's key", read.error());
+  const int code =
+      mbedtls_pk_check_pair(&certificate.context.pk, &key.context(), draw_entropy, &entropy);
+  if (code != 0)
+    return library_failure("the authority's certificate and key do not belong together", code);
   return {};
-}
-
-Result<> generate(Key& key, os::Entropy& entropy) {
-  int code = mbedtls_pk_setup(&key.context, mbedtls_pk_info_from_type(MBEDTLS_PK_ECKEY));
-  if (code == 0) {
-    code =
-        mbedtls_ecp_gen_key(MBEDTLS_ECP_DP_SECP256R1, mbedtls_pk_ec(key.context), draw, &entropy);
-  }
-  if (code != 0) return failed("making a key", code);
-  return {};
-}
-
-Result<std::string> key_pem(Key& key) {
-  std::array<unsigned char, pem_bytes_max> text{};
-  int code = mbedtls_pk_write_key_pem(&key.context, text.data(), text.size());
-  if (code != 0) return failed("writing a key", code);
-  return std::string(reinterpret_cast<const char*>(text.data()));
 }
 
 /// Issuers are found by the bytes of their names. So each value is written as RFC 4514 has it for
@@ -139,7 +102,7 @@ Result<> begin(Writer& writer, const Signing& signing, os::Entropy& entropy) {
   mbedtls_x509write_crt_set_subject_key(out, &signing.subject_key);
   mbedtls_x509write_crt_set_issuer_key(out, &signing.issuer_key);
   std::array<unsigned char, serial_bytes> serial{};
-  draw(&entropy, serial.data(), serial.size());
+  draw_entropy(&entropy, serial.data(), serial.size());
   serial[0] = static_cast<unsigned char>((serial[0] & 0x7f) | 0x40);  // positive, of full length
   int code = mbedtls_x509write_crt_set_serial_raw(out, serial.data(), serial.size());
   if (code == 0) code = mbedtls_x509write_crt_set_subject_name(out, signing.subject.c_str());
@@ -150,20 +113,21 @@ Result<> begin(Writer& writer, const Signing& signing, os::Entropy& entropy) {
   }
   if (code == 0) code = mbedtls_x509write_crt_set_subject_key_identifier(out);
   if (code == 0) code = mbedtls_x509write_crt_set_authority_key_identifier(out);
-  if (code != 0) return failed("describing a certificate", code);
+  if (code != 0) return library_failure("describing a certificate", code);
   return {};
 }
 
 Result<std::string> written(Writer& writer, os::Entropy& entropy) {
   std::array<unsigned char, pem_bytes_max> text{};
-  int code = mbedtls_x509write_crt_pem(&writer.context, text.data(), text.size(), draw, &entropy);
-  if (code != 0) return failed("signing a certificate", code);
+  int code =
+      mbedtls_x509write_crt_pem(&writer.context, text.data(), text.size(), draw_entropy, &entropy);
+  if (code != 0) return library_failure("signing a certificate", code);
   return std::string(reinterpret_cast<const char*>(text.data()));
 }
 
 Result<KeyPair> sign(Writer& writer, Key& subject_key, os::Entropy& entropy) {
   auto certificate = TRY(written(writer, entropy));
-  auto key = TRY(key_pem(subject_key));
+  auto key = TRY(subject_key.private_pem());
   return KeyPair{std::move(certificate), std::move(key)};
 }
 
@@ -177,13 +141,12 @@ struct Request {
 
 /// ECDSA on P-256, as make_key() makes it.
 Result<> check_kind(const mbedtls_pk_context& key) {
-  const bool ours = mbedtls_pk_get_type(&key) == MBEDTLS_PK_ECKEY &&
-                    mbedtls_pk_ec(key)->MBEDTLS_PRIVATE(grp).id == MBEDTLS_ECP_DP_SECP256R1;
-  if (ours) return {};
+  const PublicKeyInfo info(key);
+  if (info.curve == oid_p256) return {};
   return fail(ErrorCode::unsupported,
               std::format("the request is for a key of another kind ({}, {} bits): expected an "
                           "elliptic-curve key on P-256 (prime256v1)",
-                          mbedtls_pk_get_name(&key), mbedtls_pk_get_bitlen(&key)));
+                          info.curve.empty() ? "RSA" : "EC", mbedtls_pk_get_bitlen(&key)));
 }
 
 /// Whoever asks has the key: the request is signed by it.
@@ -198,7 +161,7 @@ Result<> check_possession(mbedtls_x509_csr& request) {
                                  &request.pk, hash, digest.data(), mbedtls_md_get_size(info),
                                  request.MBEDTLS_PRIVATE(sig).p, request.MBEDTLS_PRIVATE(sig).len);
   }
-  if (code != 0) return failed("the request is not signed by its own key", code);
+  if (code != 0) return library_failure("the request is not signed by its own key", code);
   return {};
 }
 
@@ -215,7 +178,7 @@ Result<> set_extended_usage(Writer& writer, const CertificateRequest& request) {
   if (request.server && request.client) server.next = &client;
   int code =
       mbedtls_x509write_crt_set_ext_key_usage(&writer.context, request.server ? &server : &client);
-  if (code != 0) return failed("setting the usage of a certificate", code);
+  if (code != 0) return library_failure("setting the usage of a certificate", code);
   return {};
 }
 
@@ -232,7 +195,7 @@ Result<> describe_authority(Writer& writer, std::string_view names) {
         out, MBEDTLS_OID_NAME_CONSTRAINTS, MBEDTLS_OID_SIZE(MBEDTLS_OID_NAME_CONSTRAINTS),
         /*critical=*/1, reinterpret_cast<const unsigned char*>(names.data()), names.size());
   }
-  if (code != 0) return failed("describing an authority", code);
+  if (code != 0) return library_failure("describing an authority", code);
   return {};
 }
 
@@ -242,10 +205,11 @@ Result<Authority> Authority::create(std::string common_name, std::chrono::days l
                                     WallTime now, os::Entropy& entropy,
                                     std::string_view name_constraints) {
   Key key;
-  TRY(generate(key, entropy));
+  TRY(key.generate(entropy));
   auto name = TRY(distinguished_name(common_name, ""));
   Writer writer;
-  Signing signing{name, name, key.context, key.context, now - default_backdating, now + lifetime};
+  Signing signing{name,          name, key.context(), key.context(), now - default_backdating,
+                  now + lifetime};
   TRY(begin(writer, signing, entropy));
   TRY(describe_authority(writer, name_constraints));
   auto pair = TRY(tripod::pki::sign(writer, key, entropy));
@@ -282,7 +246,7 @@ Result<> prepare(Writer& writer, const CertificateRequest& request, const std::s
     begin_at = request.client ? facts.not_before
                               : std::min<WallTime>(begin_at, end_at - server_validity_max);
   }
-  Signing signing{*subject, *issuer, key, own_key.context, std::max(begin_at, facts.not_before),
+  Signing signing{*subject, *issuer, key, own_key.context(), std::max(begin_at, facts.not_before),
                   end_at};
   TRY(begin(writer, signing, entropy));
   AlternativeNames names(request.names);
@@ -293,7 +257,7 @@ Result<> prepare(Writer& writer, const CertificateRequest& request, const std::s
   if (code == 0 && !request.names.empty()) {
     code = mbedtls_x509write_crt_set_subject_alternative_name(&writer.context, names.list());
   }
-  if (code != 0) return failed("describing a certificate", code);
+  if (code != 0) return library_failure("describing a certificate", code);
   return set_extended_usage(writer, request);
 }
 
@@ -305,9 +269,9 @@ Result<KeyPair> Authority::issue(const CertificateRequest& request, WallTime now
   Key own_key;
   Key key;
   TRY(load(pair_, own, own_key, entropy));
-  TRY(generate(key, entropy));
+  TRY(key.generate(entropy));
   Writer writer;
-  TRY(prepare(writer, request, pair_.certificate_pem, own_key, key.context, now, entropy));
+  TRY(prepare(writer, request, pair_.certificate_pem, own_key, key.context(), now, entropy));
   return tripod::pki::sign(writer, key, entropy);
 }
 
@@ -317,7 +281,7 @@ Result<std::string> Authority::sign(const std::string& request_pem,
   Request asked;
   const int code =
       mbedtls_x509_csr_parse(&asked.context, pem_data(request_pem), request_pem.size() + 1);
-  if (code != 0) return failed("reading a certificate request", code);
+  if (code != 0) return library_failure("reading a certificate request", code);
   if (!request.any_key) {
     TRY(check_kind(asked.context.pk));
   }
@@ -396,7 +360,7 @@ Result<RequestFacts> describe_request(const std::string& request_pem) {
   Request request;
   const int code =
       mbedtls_x509_csr_parse(&request.context, pem_data(request_pem), request_pem.size() + 1);
-  if (code != 0) return failed("reading a certificate request", code);
+  if (code != 0) return library_failure("reading a certificate request", code);
   const mbedtls_x509_name& subject = request.context.subject;
   return RequestFacts{.common_name = subject_values(subject, MBEDTLS_OID_AT_CN).value_or_empty(),
                       .organizations = subject_values(subject, MBEDTLS_OID_AT_ORGANIZATION).values,
@@ -413,28 +377,26 @@ bool is_signed_by(const std::string& certificate_pem, const std::string& authori
 
 Result<std::string> make_key(os::Entropy& entropy) {
   Key key;
-  TRY(generate(key, entropy));
-  return key_pem(key);
+  TRY(key.generate(entropy));
+  return key.private_pem();
 }
 
 Result<std::string> make_request(const std::string& key_pem, const std::string& common_name,
                                  os::Entropy& entropy) {
   Key key;
-  int code = mbedtls_pk_parse_key(&key.context, pem_data(key_pem), key_pem.size() + 1, nullptr, 0,
-                                  draw, &entropy);
-  if (code != 0) return failed("reading a key", code);
+  TRY(key.read_private(key_pem, entropy));
   auto name = TRY(distinguished_name(common_name, ""));
   mbedtls_x509write_csr writer;
   mbedtls_x509write_csr_init(&writer);
   mbedtls_x509write_csr_set_md_alg(&writer, MBEDTLS_MD_SHA256);
-  mbedtls_x509write_csr_set_key(&writer, &key.context);
+  mbedtls_x509write_csr_set_key(&writer, &key.context());
   std::array<unsigned char, pem_bytes_max> text{};
-  code = mbedtls_x509write_csr_set_subject_name(&writer, name.c_str());
+  int code = mbedtls_x509write_csr_set_subject_name(&writer, name.c_str());
   if (code == 0) {
-    code = mbedtls_x509write_csr_pem(&writer, text.data(), text.size(), draw, &entropy);
+    code = mbedtls_x509write_csr_pem(&writer, text.data(), text.size(), draw_entropy, &entropy);
   }
   mbedtls_x509write_csr_free(&writer);
-  if (code != 0) return failed("making a certificate request", code);
+  if (code != 0) return library_failure("making a certificate request", code);
   return std::string(reinterpret_cast<const char*>(text.data()));
 }
 
@@ -453,7 +415,7 @@ Result<std::vector<std::string>> requested_organizations(const std::string& requ
   Request asked;
   const int code =
       mbedtls_x509_csr_parse(&asked.context, pem_data(request_pem), request_pem.size() + 1);
-  if (code != 0) return failed("reading a certificate request", code);
+  if (code != 0) return library_failure("reading a certificate request", code);
   return subject_values(asked.context.subject, MBEDTLS_OID_AT_ORGANIZATION).values;
 }
 

@@ -1,7 +1,5 @@
 #include "platform/pki/key_request.h"
 
-#include <mbedtls/oid.h>
-#include <mbedtls/pk.h>
 #include <nettle/bignum.h>
 #include <nettle/ecc-curve.h>
 #include <nettle/ecdsa.h>
@@ -12,6 +10,7 @@
 #include <format>
 
 #include "platform/base/hash/sha256.h"
+#include "platform/pki/key.h"
 #include "platform/pki/pem.h"
 #include "platform/pki/x509/fields.h"
 
@@ -22,30 +21,31 @@ namespace der = x509::der;
 
 constexpr BytesView der_zero("\x02\x01\x00", 3);
 constexpr BytesView der_null("\x05\x00", 2);
-constexpr BytesView oid_p384("\x2b\x81\x04\x00\x22", 5);
-constexpr BytesView oid_p521("\x2b\x81\x04\x00\x23", 5);
+// RFC 5758 and RFC 4055.
+constexpr BytesView oid_ecdsa_sha256 = "\x2a\x86\x48\xce\x3d\x04\x03\x02";
+constexpr BytesView oid_rsa_sha256 = "\x2a\x86\x48\x86\xf7\x0d\x01\x01\x0b";
 
 struct Curve {
   std::string_view key_type;
   BytesView oid;
   const ecc_curve* (*get)();
 };
-constexpr Curve curves[] = {{"ECDSAP256", MBEDTLS_OID_EC_GRP_SECP256R1, nettle_get_secp_256r1},
+constexpr Curve curves[] = {{"ECDSAP256", oid_p256, nettle_get_secp_256r1},
                             {"ECDSAP384", oid_p384, nettle_get_secp_384r1},
                             {"ECDSAP521", oid_p521, nettle_get_secp_521r1}};
 
 struct SignatureAlgorithm {
   BytesView oid;
-  mbedtls_pk_type_t key;
+  SignatureScheme scheme;
   mbedtls_md_type_t hash;
 };
 constexpr SignatureAlgorithm signature_algorithms[] = {
-    {MBEDTLS_OID_ECDSA_SHA256, MBEDTLS_PK_ECDSA, MBEDTLS_MD_SHA256},
-    {MBEDTLS_OID_ECDSA_SHA384, MBEDTLS_PK_ECDSA, MBEDTLS_MD_SHA384},
-    {MBEDTLS_OID_ECDSA_SHA512, MBEDTLS_PK_ECDSA, MBEDTLS_MD_SHA512},
-    {MBEDTLS_OID_PKCS1_SHA256, MBEDTLS_PK_RSA, MBEDTLS_MD_SHA256},
-    {MBEDTLS_OID_PKCS1_SHA384, MBEDTLS_PK_RSA, MBEDTLS_MD_SHA384},
-    {MBEDTLS_OID_PKCS1_SHA512, MBEDTLS_PK_RSA, MBEDTLS_MD_SHA512}};
+    {oid_ecdsa_sha256, SignatureScheme::ecdsa, MBEDTLS_MD_SHA256},
+    {"\x2a\x86\x48\xce\x3d\x04\x03\x03", SignatureScheme::ecdsa, MBEDTLS_MD_SHA384},
+    {"\x2a\x86\x48\xce\x3d\x04\x03\x04", SignatureScheme::ecdsa, MBEDTLS_MD_SHA512},
+    {oid_rsa_sha256, SignatureScheme::rsa_pkcs1, MBEDTLS_MD_SHA256},
+    {"\x2a\x86\x48\x86\xf7\x0d\x01\x01\x0c", SignatureScheme::rsa_pkcs1, MBEDTLS_MD_SHA384},
+    {"\x2a\x86\x48\x86\xf7\x0d\x01\x01\x0d", SignatureScheme::rsa_pkcs1, MBEDTLS_MD_SHA512}};
 
 const std::uint8_t* octets(BytesView bytes) {
   return reinterpret_cast<const std::uint8_t*>(bytes.data());
@@ -101,10 +101,12 @@ struct EncodedKey {
                          der_sequence({algorithm, der_bits(public_key)}),
                          der::encode(der::constructed_field, "")});
   }
-  KeyRequest with_signature(BytesView signature_algorithm, BytesView signature) const {
+  std::string pem() const {
     const Bytes secret = der::encode(der::octet_string, private_key);
-    return {write_pem("PRIVATE KEY", der_sequence({der_zero, algorithm, secret})),
-            der_sequence({to_be_signed(), signature_algorithm, der_bits(signature)})};
+    return write_pem("PRIVATE KEY", der_sequence({der_zero, algorithm, secret}));
+  }
+  KeyRequest with_signature(BytesView signature_algorithm, BytesView signature) const {
+    return {pem(), der_sequence({to_be_signed(), signature_algorithm, der_bits(signature)})};
   }
 };
 
@@ -120,21 +122,22 @@ Result<KeyRequest> make_rsa_request(unsigned bits, os::Entropy& entropy) {
   const Bytes numbers = der_integer(open.value.n) + der_integer(open.value.e);
   const rsa_private_key& own = secret.value;
   const EncodedKey key{
-      der_algorithm(MBEDTLS_OID_PKCS1_RSA, der_null), der_sequence({numbers}),
+      der_algorithm(oid_rsa_key, der_null), der_sequence({numbers}),
       der_sequence({der_zero, numbers, der_integer(own.d), der_integer(own.p), der_integer(own.q),
                     der_integer(own.a), der_integer(own.b), der_integer(own.c)})};
   Number signature;
   if (!rsa_sha256_sign_digest_tr(&open.value, &own, &entropy, fill_random,
                                  octets(sha256(key.to_be_signed())), &signature.value))
     return fail(ErrorCode::invalid, "the new RSA key could not sign");
-  return key.with_signature(der_algorithm(MBEDTLS_OID_PKCS1_SHA256, der_null),
+  return key.with_signature(der_algorithm(oid_rsa_sha256, der_null),
                             big_endian(&signature.value, open.value.size));
 }
 
-/// RFC 5480 and RFC 5915.
-KeyRequest make_ecdsa_request(const Curve& curve, os::Entropy& entropy) {
+using Scalar = Scoped<ecc_scalar, ecc_scalar_init, ecc_scalar_clear>;
+
+/// RFC 5480 and RFC 5915. `scalar` gets the private key.
+EncodedKey make_ecdsa_key(const Curve& curve, Scalar& scalar, os::Entropy& entropy) {
   Scoped<ecc_point, ecc_point_init, ecc_point_clear> point(curve.get());
-  Scoped<ecc_scalar, ecc_scalar_init, ecc_scalar_clear> scalar(curve.get());
   ecdsa_generate_keypair(&point.value, &scalar.value, &entropy, fill_random);
   Number x;
   Number y;
@@ -143,17 +146,20 @@ KeyRequest make_ecdsa_request(const Curve& curve, os::Entropy& entropy) {
   ecc_scalar_get(&scalar.value, &secret.value);
   const std::size_t size = (ecc_bit_size(curve.get()) + 7) / 8;
   const Bytes uncompressed = '\4' + big_endian(&x.value, size) + big_endian(&y.value, size);
-  const EncodedKey key{
-      der_algorithm(MBEDTLS_OID_EC_ALG_UNRESTRICTED, der::encode(der::oid, curve.oid)),
-      uncompressed,
-      der_sequence({der::encode(der::integer, "\1"),
-                    der::encode(der::octet_string, big_endian(&secret.value, size)),
-                    der::encode(der::constructed_field + 1, der_bits(uncompressed))})};
+  return {der_algorithm(oid_curve_key, der::encode(der::oid, curve.oid)), uncompressed,
+          der_sequence({der::encode(der::integer, "\1"),
+                        der::encode(der::octet_string, big_endian(&secret.value, size)),
+                        der::encode(der::constructed_field + 1, der_bits(uncompressed))})};
+}
+
+KeyRequest make_ecdsa_request(const Curve& curve, os::Entropy& entropy) {
+  Scalar scalar(curve.get());
+  const EncodedKey key = make_ecdsa_key(curve, scalar, entropy);
   const Bytes digest = sha256(key.to_be_signed());
   Scoped<dsa_signature, dsa_signature_init, dsa_signature_clear> signature;
   ecdsa_sign(&scalar.value, &entropy, fill_random, digest.size(), octets(digest), &signature.value);
   return key.with_signature(
-      der_algorithm(MBEDTLS_OID_ECDSA_SHA256),
+      der_algorithm(oid_ecdsa_sha256),
       der_sequence({der_integer(signature.value.r), der_integer(signature.value.s)}));
 }
 
@@ -203,11 +209,11 @@ struct RequestParts {
 /// Before any arithmetic: whoever asks could choose a key that takes minutes to check.
 Result<> check_key_type(const RequestParts& parts) {
   if (parts.key_algorithm == x509::oid_ed25519) return {};
-  if (parts.key_algorithm == MBEDTLS_OID_EC_ALG_UNRESTRICTED) {
+  if (parts.key_algorithm == oid_curve_key) {
     if (std::ranges::contains(curves, parts.curve, &Curve::oid)) return {};
     return fail(ErrorCode::unsupported, "elliptic public keys must use curve P256, P384, or P521");
   }
-  if (parts.key_algorithm != MBEDTLS_OID_PKCS1_RSA) {
+  if (parts.key_algorithm != oid_rsa_key) {
     return fail(ErrorCode::unsupported,
                 "unknown public key type; supported types are Ed25519, ECDSA, and RSA");
   }
@@ -232,14 +238,9 @@ bool is_signed_by_own_key(const RequestParts& parts) {
   const auto* algorithm =
       std::ranges::find(signature_algorithms, parts.signature_algorithm, &SignatureAlgorithm::oid);
   if (algorithm == std::end(signature_algorithms)) return false;
-  const mbedtls_md_info_t* hash = mbedtls_md_info_from_type(algorithm->hash);
-  Bytes digest(mbedtls_md_get_size(hash), '\0');
-  const Bytes key_info = der::encode(der::sequence, parts.key_info);
-  Scoped<mbedtls_pk_context, mbedtls_pk_init, mbedtls_pk_free> key;
-  return mbedtls_md(hash, octets(message), message.size(), writable_octets(digest)) == 0 &&
-         mbedtls_pk_parse_public_key(&key.value, octets(key_info), key_info.size()) == 0 &&
-         mbedtls_pk_verify_ext(algorithm->key, nullptr, &key.value, algorithm->hash, octets(digest),
-                               digest.size(), octets(parts.signature), parts.signature.size()) == 0;
+  Key key;
+  return key.read_public_der(der::encode(der::sequence, parts.key_info)) &&
+         key.has_signed(message, parts.signature, algorithm->scheme, algorithm->hash);
 }
 
 }  // namespace
@@ -251,6 +252,12 @@ Result<KeyRequest> make_key_request(std::string_view key_type, os::Entropy& entr
   const auto* curve = std::ranges::find(curves, key_type, &Curve::key_type);
   if (curve != std::end(curves)) return make_ecdsa_request(*curve, entropy);
   return fail(ErrorCode::unsupported, std::format("unknown key type \"{}\"", key_type));
+}
+
+std::string make_p256_key(os::Entropy& entropy) {
+  const Curve& curve = *std::ranges::find(curves, oid_p256, &Curve::oid);
+  Scalar scalar(curve.get());
+  return make_ecdsa_key(curve, scalar, entropy).pem();
 }
 
 Bytes public_key_of_request(BytesView request) {

@@ -22,6 +22,9 @@ struct KeyRequest {
 /// A new key of one of the `key_types`; `unsupported` for another type. RSA takes seconds.
 Result<KeyRequest> make_key_request(std::string_view key_type, os::Entropy& entropy);
 
+/// A new key on the curve P-256, as "PRIVATE KEY" (PKCS #8).
+std::string make_p256_key(os::Entropy& entropy);
+
 /// The SubjectPublicKeyInfo of a request in DER; empty if it is no request.
 Bytes public_key_of_request(BytesView request);
 

@@ -1,7 +1,11 @@
 #include "platform/pki/value_cipher.h"
 
-#include <mbedtls/aes.h>
-#include <mbedtls/gcm.h>
+#include <mbedtls/platform_util.h>
+#include <nettle/aes.h>
+#include <nettle/cbc.h>
+#include <nettle/gcm.h>
+#include <nettle/memops.h>
+#include <nettle/nettle-meta.h>
 
 #include <algorithm>
 #include <array>
@@ -22,54 +26,66 @@ const unsigned char* in(BytesView bytes) {
 unsigned char* out(Bytes& bytes, std::size_t at = 0) {
   return reinterpret_cast<unsigned char*>(bytes.data()) + at;
 }
-unsigned bits_of(BytesView key) {
+const nettle_cipher& aes_for(BytesView key) {
   CHECK(is_aes_key(key));
-  return static_cast<unsigned>(key.size() * 8);
+  if (key.size() == AES128_KEY_SIZE) return nettle_aes128;
+  return key.size() == AES192_KEY_SIZE ? nettle_aes192 : nettle_aes256;
 }
 
 void fill(os::Entropy& entropy, Bytes& bytes, std::size_t count) {
   entropy.fill(std::as_writable_bytes(std::span(bytes.data(), count)));
 }
 
-class Gcm {
- public:
-  explicit Gcm(BytesView key) {
-    mbedtls_gcm_init(&context_);
-    CHECK(mbedtls_gcm_setkey(&context_, MBEDTLS_CIPHER_ID_AES, in(key), bits_of(key)) == 0);
-  }
-  ~Gcm() { mbedtls_gcm_free(&context_); }
-  Gcm(const Gcm&) = delete;
-  Gcm& operator=(const Gcm&) = delete;
-  mbedtls_gcm_context* get() { return &context_; }
+enum class Direction : std::uint8_t { encrypt, decrypt };
 
- private:
-  mbedtls_gcm_context context_;
+class Aes {
+ public:
+  Aes(BytesView key, Direction direction)
+      : function(direction == Direction::encrypt ? aes_for(key).encrypt : aes_for(key).decrypt) {
+    const nettle_cipher& aes = aes_for(key);
+    (direction == Direction::encrypt ? aes.set_encrypt_key : aes.set_decrypt_key)(&schedule,
+                                                                                  in(key));
+  }
+  ~Aes() { mbedtls_platform_zeroize(&schedule, sizeof schedule); }
+  Aes(const Aes&) = delete;
+  Aes& operator=(const Aes&) = delete;
+
+  nettle_cipher_func* function;
+  union {
+    aes128_ctx aes128;
+    aes192_ctx aes192;
+    aes256_ctx aes256;
+  } schedule{};
 };
 
-class Cbc {
- public:
-  Cbc(BytesView key, int direction) : direction_(direction) {
-    mbedtls_aes_init(&context_);
-    const int set = direction == MBEDTLS_AES_ENCRYPT
-                        ? mbedtls_aes_setkey_enc(&context_, in(key), bits_of(key))
-                        : mbedtls_aes_setkey_dec(&context_, in(key), bits_of(key));
-    CHECK(set == 0);
-  }
-  ~Cbc() { mbedtls_aes_free(&context_); }
-  Cbc(const Cbc&) = delete;
-  Cbc& operator=(const Cbc&) = delete;
+using GcmTag = std::array<unsigned char, gcm_tag_bytes>;
 
-  /// Whole blocks, in place.
-  void run(BytesView nonce, unsigned char* blocks, std::size_t bytes) {
-    std::array<unsigned char, block_bytes> chain{};
-    std::ranges::copy_n(in(nonce), block_bytes, chain.begin());
-    CHECK(mbedtls_aes_crypt_cbc(&context_, direction_, bytes, chain.data(), blocks, blocks) == 0);
-  }
+/// Transforms `text` in place.
+GcmTag run_gcm(Direction direction, BytesView key, BytesView nonce, BytesView context,
+               std::span<unsigned char> text) {
+  const Aes aes(key, Direction::encrypt);  // GCM uses the block cipher in one direction only
+  gcm_key hash_key;
+  gcm_ctx state;
+  gcm_set_key(&hash_key, &aes.schedule, aes.function);
+  gcm_set_iv(&state, &hash_key, nonce.size(), in(nonce));
+  gcm_update(&state, &hash_key, context.size(), in(context));
+  (direction == Direction::encrypt ? gcm_encrypt : gcm_decrypt)(
+      &state, &hash_key, &aes.schedule, aes.function, text.size(), text.data(), text.data());
+  GcmTag tag{};
+  gcm_digest(&state, &hash_key, &aes.schedule, aes.function, tag.size(), tag.data());
+  mbedtls_platform_zeroize(&hash_key, sizeof hash_key);
+  return tag;
+}
 
- private:
-  int direction_;
-  mbedtls_aes_context context_;
-};
+/// Transforms whole blocks in place.
+void run_cbc(Direction direction, BytesView key, BytesView nonce, std::span<unsigned char> blocks) {
+  const Aes aes(key, direction);
+  std::array<unsigned char, block_bytes> chain{};
+  std::ranges::copy_n(in(nonce), block_bytes, chain.begin());
+  (direction == Direction::encrypt ? cbc_encrypt : cbc_decrypt)(
+      &aes.schedule, aes.function, block_bytes, chain.data(), blocks.size(), blocks.data(),
+      blocks.data());
+}
 
 }  // namespace
 
@@ -86,13 +102,11 @@ Bytes seal_gcm(BytesView key, BytesView text, BytesView context, os::Entropy& en
 Bytes seal_gcm_with_nonce(BytesView key, BytesView text, BytesView context, BytesView nonce) {
   CHECK(nonce.size() == gcm_nonce_bytes);
   Bytes sealed(nonce);
-  sealed.resize(gcm_nonce_bytes + text.size() + gcm_tag_bytes);
-  Gcm gcm(key);
-  const int done = mbedtls_gcm_crypt_and_tag(
-      gcm.get(), MBEDTLS_GCM_ENCRYPT, text.size(), in(sealed), gcm_nonce_bytes, in(context),
-      context.size(), in(text), out(sealed, gcm_nonce_bytes), gcm_tag_bytes,
-      out(sealed, gcm_nonce_bytes + text.size()));
-  CHECK(done == 0);
+  sealed.reserve(gcm_nonce_bytes + text.size() + gcm_tag_bytes);
+  sealed += text;
+  const GcmTag tag =
+      run_gcm(Direction::encrypt, key, nonce, context, {out(sealed, gcm_nonce_bytes), text.size()});
+  sealed.append(tag.begin(), tag.end());
   return sealed;
 }
 
@@ -100,13 +114,11 @@ Result<Bytes> open_gcm(BytesView key, BytesView sealed, BytesView context) {
   if (sealed.size() < gcm_nonce_bytes + gcm_tag_bytes)
     return fail(ErrorCode::corrupt, "the stored data was shorter than the required size");
   const std::size_t length = sealed.size() - gcm_nonce_bytes - gcm_tag_bytes;
-  Bytes text(length, '\0');
-  Gcm gcm(key);
-  const int done =
-      mbedtls_gcm_auth_decrypt(gcm.get(), length, in(sealed), gcm_nonce_bytes, in(context),
-                               context.size(), in(sealed.substr(gcm_nonce_bytes + length)),
-                               gcm_tag_bytes, in(sealed.substr(gcm_nonce_bytes)), out(text));
-  if (done != 0) return fail(ErrorCode::corrupt, "cipher: message authentication failed");
+  Bytes text(sealed.substr(gcm_nonce_bytes, length));
+  const GcmTag tag = run_gcm(Direction::decrypt, key, sealed.substr(0, gcm_nonce_bytes), context,
+                             {out(text), length});
+  if (memeql_sec(tag.data(), in(sealed.substr(gcm_nonce_bytes + length)), tag.size()) == 0)
+    return fail(ErrorCode::corrupt, "cipher: message authentication failed");
   return text;
 }
 
@@ -117,9 +129,7 @@ Bytes seal_cbc(BytesView key, BytesView text, os::Entropy& entropy) {
   fill(entropy, sealed, block_bytes);
   sealed += text;
   sealed.append(padding, static_cast<char>(padding));
-  Cbc cbc(key, MBEDTLS_AES_ENCRYPT);
-  cbc.run(BytesView(sealed).substr(0, block_bytes), out(sealed, block_bytes),
-          sealed.size() - block_bytes);
+  run_cbc(Direction::encrypt, key, sealed, {out(sealed, block_bytes), sealed.size() - block_bytes});
   return sealed;
 }
 
@@ -129,8 +139,7 @@ Result<Bytes> open_cbc(BytesView key, BytesView sealed) {
   if (sealed.size() % block_bytes != 0)
     return fail(ErrorCode::corrupt, "the stored data is not a multiple of the block size");
   Bytes text(sealed.substr(block_bytes));
-  Cbc cbc(key, MBEDTLS_AES_DECRYPT);
-  cbc.run(sealed, out(text), text.size());
+  run_cbc(Direction::decrypt, key, sealed, {out(text), text.size()});
   const auto padding = static_cast<unsigned char>(text.back());
   const bool padded = padding >= 1 && padding <= block_bytes &&
                       text.find_first_not_of(text.back(), text.size() - padding) == Bytes::npos;

@@ -1,11 +1,5 @@
 #include "platform/pki/web_signature.h"
 
-#include <mbedtls/ecp.h>
-#include <mbedtls/error.h>
-#include <mbedtls/md.h>
-#include <mbedtls/pk.h>
-#include <mbedtls/rsa.h>
-
 extern "C" {  // which this header forgets
 #include <mbedtls/psa_util.h>
 }
@@ -13,10 +7,10 @@ extern "C" {  // which this header forgets
 #include <algorithm>
 #include <array>
 #include <format>
-#include <span>
 
 #include "platform/base/encoding/base64.h"
 #include "platform/base/hash/sha256.h"
+#include "platform/pki/key.h"
 
 namespace tripod::pki {
 namespace {
@@ -30,7 +24,7 @@ constexpr std::size_t foreign_rsa_bits_min = 1024;
 
 struct WebAlgorithm {
   std::string_view name;
-  mbedtls_pk_type_t scheme;
+  SignatureScheme scheme;
   mbedtls_md_type_t hash;
   std::size_t curve_bits = 0;
   BytesView curve_oid = {};  // RFC 5480
@@ -38,15 +32,15 @@ struct WebAlgorithm {
   std::size_t coordinate_bytes() const { return (curve_bits + 7) / 8; }
 };
 constexpr WebAlgorithm web_algorithms[] = {
-    {"RS256", MBEDTLS_PK_RSA, MBEDTLS_MD_SHA256},
-    {"RS384", MBEDTLS_PK_RSA, MBEDTLS_MD_SHA384},
-    {"RS512", MBEDTLS_PK_RSA, MBEDTLS_MD_SHA512},
-    {"PS256", MBEDTLS_PK_RSASSA_PSS, MBEDTLS_MD_SHA256},
-    {"PS384", MBEDTLS_PK_RSASSA_PSS, MBEDTLS_MD_SHA384},
-    {"PS512", MBEDTLS_PK_RSASSA_PSS, MBEDTLS_MD_SHA512},
-    {"ES256", MBEDTLS_PK_ECDSA, MBEDTLS_MD_SHA256, 256, "\x2a\x86\x48\xce\x3d\x03\x01\x07"},
-    {"ES384", MBEDTLS_PK_ECDSA, MBEDTLS_MD_SHA384, 384, {"\x2b\x81\x04\x00\x22", 5}},
-    {"ES512", MBEDTLS_PK_ECDSA, MBEDTLS_MD_SHA512, 521, {"\x2b\x81\x04\x00\x23", 5}},
+    {"RS256", SignatureScheme::rsa_pkcs1, MBEDTLS_MD_SHA256},
+    {"RS384", SignatureScheme::rsa_pkcs1, MBEDTLS_MD_SHA384},
+    {"RS512", SignatureScheme::rsa_pkcs1, MBEDTLS_MD_SHA512},
+    {"PS256", SignatureScheme::rsa_pss, MBEDTLS_MD_SHA256},
+    {"PS384", SignatureScheme::rsa_pss, MBEDTLS_MD_SHA384},
+    {"PS512", SignatureScheme::rsa_pss, MBEDTLS_MD_SHA512},
+    {"ES256", SignatureScheme::ecdsa, MBEDTLS_MD_SHA256, 256, oid_p256},
+    {"ES384", SignatureScheme::ecdsa, MBEDTLS_MD_SHA384, 384, oid_p384},
+    {"ES512", SignatureScheme::ecdsa, MBEDTLS_MD_SHA512, 521, oid_p521},
 };
 
 Result<WebAlgorithm> find_web_algorithm(std::string_view name) {
@@ -55,85 +49,34 @@ Result<WebAlgorithm> find_web_algorithm(std::string_view name) {
   return fail(ErrorCode::invalid, "an unknown signature algorithm");
 }
 
-int draw(void* entropy, unsigned char* out, std::size_t size) {
-  static_cast<os::Entropy*>(entropy)->fill(std::as_writable_bytes(std::span(out, size)));
-  return 0;
-}
-
 const unsigned char* data_of(BytesView bytes) {
   return reinterpret_cast<const unsigned char*>(bytes.data());
 }
 
-std::unexpected<Error> failed(std::string_view doing, int code) {
-  std::array<char, 128> text{};
-  mbedtls_strerror(code, text.data(), text.size());
-  return fail(ErrorCode::invalid, std::format("{}: {}", doing, text.data()));
+bool is_curve(const Key& key) {
+  return !key.info().curve.empty();
 }
 
-class Key {
- public:
-  Key() { mbedtls_pk_init(&context_); }
-  ~Key() { mbedtls_pk_free(&context_); }
-  Key(const Key&) = delete;
-  Key& operator=(const Key&) = delete;
-  mbedtls_pk_context* get() { return &context_; }
+/// For the keys of the cluster's own tokens.
+Result<> check_token_key(const Key& key) {
+  const PublicKeyInfo info = key.info();
+  if (!info.curve.empty() && key.bits() == curve_bits) return {};
+  if (info.is_rsa() && key.bits() >= rsa_bits_min && key.bits() <= rsa_bits_max) return {};
+  return fail(ErrorCode::invalid, "expected a key on the curve P-256, or RSA of 2048 to 4096 bits");
+}
 
-  Result<> read_private(const std::string& pem, os::Entropy& entropy) {
-    const int code =
-        mbedtls_pk_parse_key(&context_, data_of(pem), pem.size() + 1, nullptr, 0, draw, &entropy);
-    return code == 0 ? check() : failed("reading the key", code);
-  }
-  Result<> read_public(const std::string& pem) {
-    const int code = mbedtls_pk_parse_public_key(&context_, data_of(pem), pem.size() + 1);
-    return code == 0 ? check() : failed("reading the public key", code);
-  }
-  Result<> read_public_for(const WebAlgorithm& algorithm, const std::string& pem) {
-    const int code = mbedtls_pk_parse_public_key(&context_, data_of(pem), pem.size() + 1);
-    if (code != 0) return failed("reading the public key", code);
-    const std::size_t bits = mbedtls_pk_get_bitlen(&context_);
-    const bool has_size = is_curve() ? bits == algorithm.curve_bits
-                                     : bits >= foreign_rsa_bits_min && bits <= rsa_bits_max;
-    if (has_size && mbedtls_pk_can_do(&context_, algorithm.scheme) == 1) return {};
-    return fail(ErrorCode::invalid, std::format("expected a key for {}", algorithm.name));
-  }
-  bool is_curve() const { return mbedtls_pk_can_do(&context_, MBEDTLS_PK_ECDSA) == 1; }
-
- private:
-  Result<> check() const {
-    const std::size_t bits = mbedtls_pk_get_bitlen(&context_);
-    const bool rsa = mbedtls_pk_can_do(&context_, MBEDTLS_PK_RSA) == 1;
-    if (is_curve() && bits == curve_bits) return {};
-    if (rsa && bits >= rsa_bits_min && bits <= rsa_bits_max) return {};
-    return fail(ErrorCode::invalid,
-                "expected a key on the curve P-256, or RSA of 2048 to 4096 bits");
-  }
-
-  mbedtls_pk_context context_;
-};
+Result<> read_key_for(Key& key, const WebAlgorithm& algorithm, const std::string& pem) {
+  TRY(key.read_public(pem));
+  const bool fits =
+      algorithm.scheme == SignatureScheme::ecdsa
+          ? is_curve(key) && key.bits() == algorithm.curve_bits
+          : key.info().is_rsa() && key.bits() >= foreign_rsa_bits_min && key.bits() <= rsa_bits_max;
+  if (fits) return {};
+  return fail(ErrorCode::invalid, std::format("expected a key for {}", algorithm.name));
+}
 
 Bytes text_of(const unsigned char* data, std::size_t size) {
   return {reinterpret_cast<const char*>(data), size};
-}
-
-/// An RSA number without leading zeros.
-Bytes number_of(const mbedtls_mpi& number) {
-  std::array<unsigned char, rsa_bits_max / 8> bytes{};
-  const std::size_t size = mbedtls_mpi_size(&number);
-  if (size > bytes.size() || mbedtls_mpi_write_binary(&number, bytes.data(), size) != 0) return {};
-  return text_of(bytes.data(), size);
-}
-
-void read_rsa(const mbedtls_rsa_context& rsa, WebKey& out) {
-  mbedtls_mpi modulus;
-  mbedtls_mpi exponent;
-  mbedtls_mpi_init(&modulus);
-  mbedtls_mpi_init(&exponent);
-  if (mbedtls_rsa_export(&rsa, &modulus, nullptr, nullptr, nullptr, &exponent) == 0) {
-    out.first = number_of(modulus);
-    out.second = number_of(exponent);
-  }
-  mbedtls_mpi_free(&modulus);
-  mbedtls_mpi_free(&exponent);
 }
 
 /// One value in DER: its tag, its length, and what is in it.
@@ -159,7 +102,7 @@ Bytes der_number(BytesView digits) {
 Result<> verify_with(Key& key, const WebAlgorithm& algorithm, BytesView text, BytesView signature) {
   const auto refused = [] { return fail(ErrorCode::denied, "the signature does not fit"); };
   Bytes checked(signature);
-  if (key.is_curve()) {
+  if (algorithm.scheme == SignatureScheme::ecdsa) {
     if (signature.size() != 2 * algorithm.coordinate_bytes()) return refused();
     std::array<unsigned char, MBEDTLS_PK_SIGNATURE_MAX_SIZE> der{};
     std::size_t size = 0;
@@ -169,14 +112,7 @@ Result<> verify_with(Key& key, const WebAlgorithm& algorithm, BytesView text, By
     }
     checked = text_of(der.data(), size);
   }
-  const mbedtls_md_info_t* hash = mbedtls_md_info_from_type(algorithm.hash);
-  std::array<unsigned char, MBEDTLS_MD_MAX_SIZE> digest{};
-  if (mbedtls_md(hash, data_of(text), text.size(), digest.data()) != 0) return refused();
-  const mbedtls_pk_rsassa_pss_options pss{algorithm.hash, MBEDTLS_RSA_SALT_LEN_ANY};
-  const int code = mbedtls_pk_verify_ext(
-      algorithm.scheme, algorithm.scheme == MBEDTLS_PK_RSASSA_PSS ? &pss : nullptr, key.get(),
-      algorithm.hash, digest.data(), mbedtls_md_get_size(hash), data_of(checked), checked.size());
-  if (code != 0) return refused();
+  if (!key.has_signed(text, checked, algorithm.scheme, algorithm.hash)) return refused();
   return {};
 }
 
@@ -185,24 +121,13 @@ Result<> verify_with(Key& key, const WebAlgorithm& algorithm, BytesView text, By
 Result<WebKey> describe_web_key(const std::string& public_pem) {
   Key key;
   TRY(key.read_public(public_pem));
-  std::array<unsigned char, key_bytes_max> der{};
-  // mbedTLS writes from the end.
-  const int size = mbedtls_pk_write_pubkey_der(key.get(), der.data(), der.size());
-  if (size <= 0) return failed("writing the public key", size);
-  const auto length = static_cast<std::size_t>(size);
-  const Bytes encoded = text_of(der.data() + der.size() - length, length);
-  WebKey out{.id = to_base64_url(sha256(encoded)),
-             .algorithm = key.is_curve() ? "ES256" : "RS256",
-             .first = {},
-             .second = {}};
-  if (key.is_curve()) {
-    // Such a key ends with its point: 4, x, y.
-    out.first = encoded.substr(encoded.size() - 2 * coordinate_bytes, coordinate_bytes);
-    out.second = encoded.substr(encoded.size() - coordinate_bytes);
-  } else {
-    read_rsa(*mbedtls_pk_rsa(*key.get()), out);
-  }
-  return out;
+  TRY(check_token_key(key));
+  const PublicKeyInfo info = key.info();
+  const std::string id = to_base64_url(sha256(info.encoded));
+  if (info.is_rsa()) return WebKey{id, "RS256", info.modulus, info.exponent};
+  // Such a key ends with its point: 4, x, y.
+  const Bytes point = info.encoded.substr(info.encoded.size() - 2 * coordinate_bytes);
+  return WebKey{id, "ES256", point.substr(0, coordinate_bytes), point.substr(coordinate_bytes)};
 }
 
 Result<std::string> public_key_of(const WebKey& key) {
@@ -231,39 +156,36 @@ Result<std::string> public_key_of(const WebKey& key) {
   std::string pem = std::format("-----BEGIN PUBLIC KEY-----\n{}\n-----END PUBLIC KEY-----\n",
                                 to_base64(der(sequence, content)));
   Key read;
-  TRY(read.read_public_for(algorithm, pem));
+  TRY(read_key_for(read, algorithm, pem));
   return pem;
 }
 
 Result<std::string> public_half(const std::string& private_pem, os::Entropy& entropy) {
   Key key;
   TRY(key.read_private(private_pem, entropy));
-  std::array<unsigned char, key_bytes_max> text{};
-  const int code = mbedtls_pk_write_pubkey_pem(key.get(), text.data(), text.size());
-  if (code != 0) return failed("writing the public key", code);
-  return std::string(reinterpret_cast<const char*>(text.data()));
+  TRY(check_token_key(key));
+  return key.public_pem();
 }
 
 Result<Bytes> sign_token(const std::string& private_pem, BytesView text, os::Entropy& entropy) {
   Key key;
   TRY(key.read_private(private_pem, entropy));
-  const Bytes digest = sha256(text);
-  std::array<unsigned char, MBEDTLS_PK_SIGNATURE_MAX_SIZE> signature{};
+  TRY(check_token_key(key));
+  Bytes signature = TRY(key.sign(text, entropy));
+  if (!is_curve(key)) return signature;
+  std::array<unsigned char, 2 * coordinate_bytes> raw{};
   std::size_t size = 0;
-  int code = mbedtls_pk_sign(key.get(), MBEDTLS_MD_SHA256, data_of(digest), digest.size(),
-                             signature.data(), signature.size(), &size, draw, &entropy);
-  if (code == 0 && key.is_curve()) {
-    code = mbedtls_ecdsa_der_to_raw(curve_bits, signature.data(), size, signature.data(),
-                                    signature.size(), &size);
-  }
-  if (code != 0) return failed("signing", code);
-  return text_of(signature.data(), size);
+  const int code = mbedtls_ecdsa_der_to_raw(curve_bits, data_of(signature), signature.size(),
+                                            raw.data(), raw.size(), &size);
+  if (code != 0) return library_failure("signing", code);
+  return text_of(raw.data(), size);
 }
 
 Result<> verify_token(const std::string& public_pem, BytesView text, BytesView signature) {
   Key key;
   TRY(key.read_public(public_pem));
-  const WebAlgorithm algorithm = TRY(find_web_algorithm(key.is_curve() ? "ES256" : "RS256"));
+  TRY(check_token_key(key));
+  const WebAlgorithm algorithm = TRY(find_web_algorithm(is_curve(key) ? "ES256" : "RS256"));
   return verify_with(key, algorithm, text, signature);
 }
 
@@ -271,7 +193,7 @@ Result<> verify_token_by(std::string_view algorithm, const std::string& public_p
                          BytesView signature) {
   const WebAlgorithm found = TRY(find_web_algorithm(algorithm));
   Key key;
-  TRY(key.read_public_for(found, public_pem));
+  TRY(read_key_for(key, found, public_pem));
   return verify_with(key, found, text, signature);
 }
 

@@ -3,23 +3,17 @@
 // own. So the linker puts this function in front of the library's (CMakeLists.txt), and no
 // certificate with such a key is ever read.
 
-#include <mbedtls/pk.h>
+#include "platform/pki/key.h"
 
 namespace {
 
 constexpr std::size_t rsa_bytes_max = 4096 / 8;
-constexpr std::size_t exponent_bits_max = 32;  // 65537 everywhere
+constexpr std::size_t exponent_bytes_max = 4;  // 65537 everywhere
 
 bool is_modest(const mbedtls_pk_context& key) {
-  if (mbedtls_pk_get_type(&key) != MBEDTLS_PK_RSA) return true;
-  const mbedtls_rsa_context* rsa = mbedtls_pk_rsa(key);
-  if (mbedtls_rsa_get_len(rsa) > rsa_bytes_max) return false;
-  mbedtls_mpi exponent;
-  mbedtls_mpi_init(&exponent);
-  const int code = mbedtls_rsa_export(rsa, nullptr, nullptr, nullptr, nullptr, &exponent);
-  const std::size_t bits = mbedtls_mpi_bitlen(&exponent);
-  mbedtls_mpi_free(&exponent);
-  return code == 0 && bits <= exponent_bits_max;
+  const tripod::pki::PublicKeyInfo info(key);
+  return !info.encoded.empty() && info.modulus.size() <= rsa_bytes_max &&
+         info.exponent.size() <= exponent_bytes_max;
 }
 
 }  // namespace

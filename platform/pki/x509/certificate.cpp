@@ -9,6 +9,7 @@
 #include <format>
 #include <set>
 
+#include "platform/pki/key.h"
 #include "platform/pki/x509/fields.h"
 
 namespace tripod::x509 {
@@ -47,7 +48,7 @@ std::string parse_failure(BytesView encoded, int code) {
 bool has_unusual_curve_encoding(const Fields& fields) {
   constexpr BytesView uncompressed("\0\4", 2);
   der::Reader algorithm(fields.key_algorithm);
-  if (algorithm.take(der::oid) == BytesView(MBEDTLS_OID_PKCS1_RSA)) return false;
+  if (algorithm.take(der::oid) == pki::oid_rsa_key) return false;
   return !algorithm.take(der::oid) || !fields.key.starts_with(uncompressed);
 }
 

@@ -28,6 +28,26 @@ TEST(ValueCipher, opens_what_it_sealed_for_every_length) {
   }
 }
 
+TEST(ValueCipher, agrees_with_openssl_for_each_size_of_key) {
+  const Bytes text = "The value of a Secret";
+  const std::tuple<std::size_t, std::string_view, std::string_view> answers[] = {
+      {16, "AAECAwQFBgcICQoLxwTC7hB6myEu8g7sFsJQW9ZFaIMn+3o9hrDz6CnoLeUmHu471w==",
+       "AAECAwQFBgcICQoLDA0ODwGPxWkk3KOP1YFBCudtfHOH7xs3sAZ9WDV3U+0brcK0"},
+      {24, "AAECAwQFBgcICQoLspFHu+/YpXu1E7Pk38j8I2v8QW5MhAqEFjucLhexkv889n1GMg==",
+       "AAECAwQFBgcICQoLDA0OD6FgWJa1C8tWkNeHSUxwjHw26bBpCyGFxZH7M5Du/cB1"},
+      {32, "AAECAwQFBgcICQoLE2qzO7OErm7oYfjtkYhYPua19VGESYNGr+1AxlY3pmL0G1OrKQ==",
+       "AAECAwQFBgcICQoLDA0OD68ubTr/r38YllffR0fW8nTmdytePLd4ycDTqX7KfEbl"}};
+  for (const auto& [size, gcm, cbc] : answers) {
+    const Bytes own = key.substr(0, size);
+    CountingEntropy for_gcm;
+    CountingEntropy for_cbc;
+    EXPECT_EQ(to_base64(seal_gcm(own, text, "here", for_gcm)), gcm);
+    EXPECT_EQ(to_base64(seal_cbc(own, text, for_cbc)), cbc);
+    EXPECT_EQ(open_gcm(own, *from_base64(gcm), "here"), text);
+    EXPECT_EQ(open_cbc(own, *from_base64(cbc)), text);
+  }
+}
+
 TEST(ValueCipher, gcm_notices_every_change) {
   CountingEntropy entropy;
   const Bytes sealed = seal_gcm(key, "text", "here", entropy);
