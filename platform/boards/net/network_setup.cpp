@@ -198,6 +198,9 @@ void NetworkSetup::switch_on(const Link& link) {
   if (!link.is_virtual && !options_.plan.energy_efficient &&
       disable_energy_efficient_ethernet(link.name))
     log_.info("energy-efficient Ethernet is off", LogField("interface", link.name));
+  // With it, the transmitter of the Pi 5 can stall without any error.
+  if (!link.is_virtual && disable_segmentation_offload(link.name, "macb"))
+    log_.info("TCP segmentation offload is off", LogField("interface", link.name));
 }
 
 void NetworkSetup::add_vlans(const Link& parent) {

@@ -17,18 +17,33 @@
 #include "platform/boards/system/files.h"
 
 namespace tripod::boards {
+namespace {
 
-bool disable_energy_efficient_ethernet(const std::string& interface) {
+/// `settings` is the structure of that command.
+bool call_ethtool(const std::string& interface, std::uint32_t command, auto& settings) {
   const Descriptor socket(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  ethtool_eee settings{};
   ifreq request{};
   interface.copy(request.ifr_name, IFNAMSIZ - 1);
   request.ifr_data = reinterpret_cast<char*>(&settings);
-  settings.cmd = ETHTOOL_GEEE;
-  if (::ioctl(socket.get(), SIOCETHTOOL, &request) != 0 || settings.eee_enabled == 0) return false;
-  settings.cmd = ETHTOOL_SEEE;
-  settings.eee_enabled = 0;
+  settings.cmd = command;
   return ::ioctl(socket.get(), SIOCETHTOOL, &request) == 0;
+}
+
+}  // namespace
+
+bool disable_energy_efficient_ethernet(const std::string& interface) {
+  ethtool_eee settings{};
+  if (!call_ethtool(interface, ETHTOOL_GEEE, settings) || settings.eee_enabled == 0) return false;
+  settings.eee_enabled = 0;
+  return call_ethtool(interface, ETHTOOL_SEEE, settings);
+}
+
+bool disable_segmentation_offload(const std::string& interface, std::string_view driver) {
+  ethtool_drvinfo info{};
+  ethtool_value is_on{};
+  return call_ethtool(interface, ETHTOOL_GDRVINFO, info) && info.driver == driver &&
+         call_ethtool(interface, ETHTOOL_STSO, is_on) &&
+         call_ethtool(interface, ETHTOOL_GTSO, is_on) && is_on.data == 0;
 }
 
 PacketCounts packet_counts(const std::string& interface) {
