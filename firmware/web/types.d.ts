@@ -89,6 +89,7 @@ interface Release {
   built: string;
   offered: {channel: string, version: string};
   newerOffered: boolean;
+  required?: {version: string, url: string};
   checked: string;
   failure: string;
 }

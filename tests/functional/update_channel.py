@@ -7,6 +7,7 @@ from harness import run, wait_for
 from managed_lab import Place
 from release_channel import Channel
 
+import project
 import release_index
 
 PLACE, CLUSTER = Place(1), False
@@ -74,6 +75,24 @@ def test_forgeries_and_replays_are_refused(t):
             restart(lab)
         lab.refused(reason, "update", channel.url)
         wait_unusable(lab, reason)
+        remedies = str(problems(lab)["ChannelUnusable"])
+        assert ("update.key-file" in remedies) == (reason in ("has been altered", "not signed by the release key")), remedies
+        assert ("renew the index" in remedies) == ("older" in reason or "expired" in reason), remedies
+
+
+def test_a_cluster_that_is_far_behind_is_told_which_release_comes_first(t):
+    lab, channel = serve(t)
+    major, minor, _ = release_index.numbers_of(project.version())
+    first, second, last = (f"{major}.{minor + step}" for step in (1, 2, 3))
+
+    def notice(text):
+        return lab.until(text, lambda: (found := problems(lab).get("UpdateAvailable")) and text in found["message"] and found)
+    channel.publish(version=f"{last}.0")
+    assert first in notice(f"{first} comes first, which the channel does not have")["fix"]
+    channel.publish(version=f"{last}.0", lines=[f"earlier {each}.4 5 http://{channel.address}/{each}" for each in (first, second)])
+    assert f"package of http://{channel.address}/{first} " in notice(f"{first}.4 comes first")["fix"]
+    channel.publish(version=f"{first}.4")
+    assert "comes first" not in notice(f"tripod {first}.4 (build")["message"]
 
 
 def test_the_problems_end_with_the_update_which_may_bring_a_new_key(t):

@@ -16,9 +16,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     return true;
   });
   if (!index) return 0;
-  CHECK(index->version.find_first_not_of("0123456789.") == std::string::npos);
-  for (const auto& [kind, image] : index->images)
-    CHECK(covered.contains(image.sha256) && kind.find_first_of("/.?#% ") == std::string::npos);
+  std::vector<boards::IndexedRelease> releases = index->earlier;
+  releases.push_back(static_cast<const boards::IndexedRelease&>(*index));
+  for (const boards::IndexedRelease& release : releases) {
+    CHECK(release.version.find_first_not_of("0123456789.") == std::string::npos);
+    for (const auto& [kind, image] : release.images)
+      CHECK(covered.contains(image.sha256) && kind.find_first_of("/.?#% ") == std::string::npos);
+  }
   CHECK(!boards::check_index_is_current(*index, 0, index->expires));
   return 0;
 }

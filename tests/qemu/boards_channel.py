@@ -3,12 +3,15 @@
 import dataclasses
 import json
 import os
+import shutil
 from unittest import mock
 
 import debian_archive
 import generic_cards
 import image_command
 import least_versions
+import project
+import release_index
 import volume_lab
 from emulated_boards import SEGMENT
 from harness import ROOT, run
@@ -94,3 +97,18 @@ def test_a_current_index_of_an_older_build_is_refused(t):
     lab, channel = serve(t)
     channel.publish(sequence=channel.fields.sequence + 86400, build=1)
     lab.refuses("that release is older")
+
+
+def test_cards_that_are_far_behind_get_the_next_minor_version_from_its_own_folder(t):
+    lab, channel = serve(t)
+    major, minor, _ = release_index.numbers_of(project.version())
+    first, last, image = f"{major}.{minor + 1}.2", f"{major}.{minor + 2}.0", next(channel.folder.glob("*.img.xz"))
+    (channel.folder / "earlier").mkdir()
+    shutil.copy(image, channel.folder / f"earlier/tripod-{first}-qemu-q35.img.xz")
+    for digest, is_genuine in ((release_index.digest_of(image), True), ("0" * 64, False)):
+        channel.publish(sequence=channel.fields.sequence + 86400, version=last, lines=[
+            f"earlier {first} 5 http://{SEGMENT}1:{PORT}/earlier", f"earlier-image {first} qemu-q35 {image.stat().st_size} {digest}"])
+        done = lab.tripod("update", channel.url, "--dry-run")
+        assert f"tripod {first} (build 5) comes first" in done.out + done.err and f"/earlier/tripod-{first}-qemu-q35.img.xz" in channel.asked, done
+        assert ("Mend this" not in done.out) == is_genuine, done
+    lab.refuses("not the file that was signed")

@@ -69,10 +69,15 @@ Task<Result<Bytes>> download(os::World world, const Channel* channel, std::strin
 
 Task<Result<boards::ReleaseIndex>> fetch_release_index(os::World world, const Channel* channel) {
   const std::string url = std::format("{}/{}", channel->url, boards::release_index_name);
-  const Bytes text =
-      CO_TRY(co_await download(world, channel, url, boards::release_index_bytes_max));
+  const Result<Bytes> text =
+      co_await download(world, channel, url, boards::release_index_bytes_max);
+  if (!text) {
+    const ErrorCode code = text.error().code;
+    const bool is_reserved = code == ErrorCode::denied || code == ErrorCode::conflict;
+    co_return fail(is_reserved ? ErrorCode::unavailable : code, text.error().message);
+  }
   auto index = co_await async::run_on(world.crypto_lane,
-                                      [&] { return read_signed_by_all(text, channel->keys); });
+                                      [&] { return read_signed_by_all(*text, channel->keys); });
   if (!index) co_return wrap(url, index.error());
   const Result<> current =
       boards::check_index_is_current(*index, channel->seen_sequence, world.clock.wall_now());

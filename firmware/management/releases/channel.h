@@ -21,7 +21,7 @@ struct Channel {
 /// PEM, in the same form however the file was saved. Blocks.
 Result<std::string> read_release_key(os::Storage& storage, const std::string& file);
 
-/// Fails unless the index is signed and current.
+/// Fails with `denied` only for a wrong signature, and with `conflict` only for a stale index.
 Task<Result<boards::ReleaseIndex>> fetch_release_index(os::World world, const Channel* channel);
 
 /// The caller verifies what it gets. `on_progress` gets the number of bytes so far.

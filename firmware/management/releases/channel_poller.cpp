@@ -43,6 +43,19 @@ ChannelSettings read_channel_settings(os::Storage& storage, const Layout& layout
   return {std::move(*config), sha256(text + record.key + authorities), record};
 }
 
+std::string_view failure_kind_of(const Error& error) {
+  if (error == ErrorCode::denied) return protocol::ReleaseReport::wrong_signature;
+  return error == ErrorCode::conflict ? protocol::ReleaseReport::stale_index : "";
+}
+
+protocol::ReleaseFolder required_release(const protocol::ChannelRecord& record) {
+  const std::string minor = boards::required_minor_version(version, record.version);
+  const auto found = std::ranges::find_if(record.earlier, [&](const protocol::ReleaseFolder& each) {
+    return each.version.starts_with(minor + ".");
+  });
+  return found == record.earlier.end() ? protocol::ReleaseFolder{.version = minor} : *found;
+}
+
 }  // namespace
 
 Task<void> ChannelPoller::run() {
@@ -82,11 +95,16 @@ Task<Result<>> ChannelPoller::check(const node::Config* config) {
   protocol::ChannelRecord& record = report_.offered;
   if (record.key.empty()) co_return fail(ErrorCode::not_found, "the board has no release key");
   const Channel channel{record.channel, config->outgoing, {record.key}, record.sequence};
-  const boards::ReleaseIndex index = CO_TRY(co_await fetch_release_index(world_, &channel));
+  auto fetched = co_await fetch_release_index(world_, &channel);
+  report_.failure_kind = fetched ? "" : failure_kind_of(fetched.error());
+  const boards::ReleaseIndex index = CO_TRY(std::move(fetched));
   CHECK(index.sequence >= record.sequence);
   record.sequence = index.sequence;
   record.version = index.version;
   record.build = index.build;
+  record.earlier.clear();
+  for (const boards::IndexedRelease& each : index.earlier)
+    record.earlier.push_back({each.version, to_utf8(each.url)});
   const std::string text = json::serialize(json::write_fields(record));
   co_return co_await async::run_on(world_.storage_lane, [&] {
     return write_private(world_.storage, layout_.state(channel_record_name), text);
@@ -100,6 +118,7 @@ protocol::ReleaseReport ChannelPoller::report(WallTime built) const {
   report.built = to_rfc3339(build != 0 ? built : WallTime(std::chrono::seconds(source_time_s())));
   report.is_newer_offered = std::is_gt(
       boards::compare_releases(report.offered.version, report.offered.build, version, build));
+  report.required = required_release(report.offered);
   return report;
 }
 

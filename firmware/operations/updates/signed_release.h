@@ -14,10 +14,14 @@ inline constexpr const char* update_source_field = "FILE|FOLDER|URL";
 class SignedRelease {
  public:
   /// Fails unless its index is current, and signed by --key or by the keys of all boards that vote.
+  /// For `targets` that are several minor versions behind, it is the next one that the index lists.
   static Task<Result<SignedRelease>> open(Context* context, const Cluster* cluster,
-                                          const protocol::Update* request);
+                                          const protocol::Update* request,
+                                          std::vector<os::Address> targets);
 
-  const std::string& version() const { return index_.version; }
+  const std::string& version() const { return release_.version; }
+  /// The channel's own version, if this release is only a step towards it. Otherwise it is empty.
+  const std::string& later_version() const { return later_version_; }
   /// Their paths are URLs.
   std::vector<ReleaseImage> images() const;
   /// Whether any of these lacks it. Fails if it is older than one of them, or too far ahead.
@@ -27,7 +31,8 @@ class SignedRelease {
 
  private:
   management::Channel channel_;
-  boards::ReleaseIndex index_;
+  boards::IndexedRelease release_;
+  std::string later_version_;
 };
 
 }  // namespace tripod::operations

@@ -363,6 +363,14 @@ Command dry_run_update(Context* context, const Cluster* cluster, const UpdateSou
   co_return output;
 }
 
+std::string describe_outcome(bool has_sent, const std::string& later_version) {
+  const std::string outcome =
+      has_sent ? "The update is installed." : "The boards run this release already.";
+  if (later_version.empty()) return outcome + "\n";
+  return std::format("{} Update from the same channel again to go on towards {}.\n", outcome,
+                     later_version);
+}
+
 /// No board answers in it without the management API.
 Task<Result<Cluster>> cluster_to_update(Context* context, bool dry_run) {
   if (!dry_run) co_return co_await lock_if_managed(context);
@@ -404,6 +412,7 @@ Command update_boards(Context* context, protocol::Update request) {
   context->begin_step("Checking the update");
   const bool is_url = path.contains("://");
   UpdateSource source;
+  std::string later_version;
   if (is_url) {
     CO_TRY(node::parse_channel_url(path));
   } else {
@@ -417,11 +426,12 @@ Command update_boards(Context* context, protocol::Update request) {
     CO_TRY(co_await open_server(context));
   }
   const Cluster cluster = CO_TRY(co_await cluster_to_update(context, request.dry_run));
-  if (is_url) {
-    source.remote = CO_TRY(co_await SignedRelease::open(context, &cluster, &request));
-    source.images = source.remote->images();
-  }
   const auto servers = CO_TRY(co_await choose_servers(context, &cluster));
+  if (is_url) {
+    source.remote = CO_TRY(co_await SignedRelease::open(context, &cluster, &request, servers));
+    source.images = source.remote->images();
+    later_version = source.remote->later_version();
+  }
   std::vector<std::string> chosen;
   std::ranges::transform(servers, std::back_inserter(chosen), &os::Address::to_string);
   CO_TRY(context->checkpoint.save("servers", json::Value(join(chosen, ","))));
@@ -439,9 +449,7 @@ Command update_boards(Context* context, protocol::Update request) {
   const Result<bool> done =
       co_await roll_out_update(context, &cluster, &targets, std::move(source), &request, &notes);
   co_await targets.close();
-  const bool has_sent = CO_TRY(done);
-  const std::string message =
-      has_sent ? "The update is installed.\n" : "The boards run this release already.\n";
+  const std::string message = describe_outcome(CO_TRY(done), later_version);
   if (notes.is_null()) co_return Output{message};
   co_return Output{message, json::Object{{"message", trim(message)}, {"upgradeNotes", notes}}};
 }

@@ -41,12 +41,18 @@ const updateFromFiles = () => operationDialog("Update from files", {
   verb: "Update", command: ({files}) => commandForFiles(files),
 });
 
-/** @param {Release["offered"]} offered */
-const updateTo = ({channel, version}) => operationDialog(`Update to ${version}`, {
-  fields: [paragraph(`The release is downloaded, and its signature is verified. ${PROCEDURE}`),
-    pauseNotice("restart")],
-  verb: "Update", command: () => ({command: "update", args: [channel]}),
-});
+/** @param {Release} release */
+const updateTo = ({offered, required}) =>
+  operationDialog(`Update to ${required?.version || offered.version}`, {
+    fields: [paragraph(`The release is downloaded, and its signature is verified. ${PROCEDURE}`),
+      pauseNotice("restart")],
+    verb: "Update", command: () => ({command: "update", args: [offered.channel]}),
+  });
+
+/** @type {(folder: NonNullable<Release["required"]>) => string} */
+const describeRequired = ({version, url}) =>
+  `Updates go one minor version at a time, so ${version} comes first.` +
+  (url ? "" : " The channel does not have it, so update from its files.");
 
 function offer() {
   const channel = valueOf("update.channel");
@@ -58,7 +64,9 @@ function offer() {
   }
   const reports = boards().map(({release}) => release).filter((each) => each?.checked)
     .sort((a, b) => b.checked.localeCompare(a.checked));
-  const [last, newer] = [reports[0], reports.find(({newerOffered}) => newerOffered)];
+  const [last, behind] = [reports[0], reports.filter(({newerOffered}) => newerOffered)];
+  const newer = behind.find(({required}) => required?.version) ?? behind[0];
+  const required = newer?.required?.version ? newer.required : undefined;
   return [
     last?.failure && callout("warning", `The last check has failed. ${sentence(last.failure)}`),
     facts({
@@ -68,8 +76,9 @@ function offer() {
       "Checked": last ? ago(last.checked) : "Not yet",
       "Channel": channel,
     }),
-    buttons(newer && hasCards() && action("Update…", () => updateTo(newer.offered), "primary"),
-      choose)];
+    required && paragraph(describeRequired(required)),
+    buttons(newer && hasCards() && (!required || required.url) &&
+      action("Update…", () => updateTo(newer), "primary"), choose)];
 }
 
 /** @type {Page} */

@@ -63,6 +63,40 @@ TEST(ReleaseIndex, is_current_until_it_expires_or_a_later_one_was_seen) {
   EXPECT_FALSE(check_index_is_current(index, 7, before + std::chrono::seconds(1)));
 }
 
+std::string earlier_lines() {
+  return std::format("earlier 0.3.2 400 https://example.org/0.3\nearlier-image 0.3.2 pi-4 8 {}\n",
+                     std::string(64, 'b'));
+}
+
+TEST(ReleaseIndex, keeps_the_images_of_an_earlier_release_apart) {
+  const ReleaseIndex index = read_index(with_signature(index_lines() + earlier_lines())).value();
+  ASSERT_EQ(index.earlier.size(), 1U);
+  const IndexedRelease& earlier = index.earlier.front();
+  EXPECT_EQ(std::tie(earlier.version, earlier.build, earlier.url),
+            std::tuple("0.3.2", 400, "https://example.org/0.3"));
+  EXPECT_EQ(earlier.images.at("pi-4").sha256, std::string(64, 'b'));
+  EXPECT_EQ(index.images.at("pi-4").sha256, std::string(64, 'a'));
+}
+
+TEST(ReleaseIndex, is_refused_with_a_wrong_earlier_release) {
+  const std::pair<std::string_view, std::string_view> changes[] = {
+      {"earlier 0.3.2", "earlier 0.3"}, {" 400", ""},     {"400", "-1"}, {"https:", "file:"},
+      {"image 0.3.2", "image 0.3.1"},   {"pi-4", "../4"}, {"bbbb", ""}};
+  for (const auto& [from, to] : changes) {
+    std::string lines = earlier_lines();
+    lines.replace(lines.find(from), from.size(), to);
+    EXPECT_FALSE(read_index(with_signature(index_lines() + lines))) << lines;
+  }
+  EXPECT_FALSE(read_index(with_signature(index_lines() + earlier_lines() + earlier_lines())));
+}
+
+TEST(ReleaseIndex, requires_the_next_minor_version_only_before_a_later_one) {
+  EXPECT_EQ(required_minor_version("0.9.3", "0.12.0"), "0.10");
+  EXPECT_EQ(required_minor_version("0.5.0", "0.7.1"), "0.6");
+  for (const std::string_view offered : {"0.6.9", "0.5.1", "0.3.0", ""})
+    EXPECT_EQ(required_minor_version("0.5.0", offered), "") << offered;
+}
+
 TEST(ReleaseIndex, orders_by_version_before_build) {
   EXPECT_TRUE(std::is_gt(compare_releases("0.10.0", 1, "0.9.9", 2)));
   EXPECT_TRUE(std::is_gt(compare_releases("0.4.1", 1, "0.4.0", 2)));
