@@ -1,4 +1,4 @@
-# Shared by the toolchain files of all targets: clang 19 and lld 19 against a Debian 13 sysroot that
+# Shared by the toolchain files of all targets: clang and lld, 19 or later, against a Debian 13 sysroot that
 # `tools/sysroot ARCH` extracted. The host's own libraries are never used.
 set(CMAKE_SYSTEM_NAME Linux)
 
@@ -14,15 +14,17 @@ endif()
 
 set(CMAKE_LIBRARY_ARCHITECTURE ${tripod_triple})
 
-set(CMAKE_C_COMPILER clang-19)
-set(CMAKE_CXX_COMPILER clang++-19)
-set(CMAKE_AR llvm-ar-19)
-set(CMAKE_RANLIB llvm-ranlib-19)
+execute_process(COMMAND "${CMAKE_CURRENT_LIST_DIR}/../tools/lib/llvm-version" OUTPUT_VARIABLE tripod_llvm
+  OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+set(CMAKE_C_COMPILER clang-${tripod_llvm})
+set(CMAKE_CXX_COMPILER clang++-${tripod_llvm})
+set(CMAKE_AR llvm-ar-${tripod_llvm})
+set(CMAKE_RANLIB llvm-ranlib-${tripod_llvm})
 set(CMAKE_C_COMPILER_TARGET ${tripod_triple})
 set(CMAKE_CXX_COMPILER_TARGET ${tripod_triple})
 set(CMAKE_C_FLAGS_INIT "${tripod_target_flags}")
 set(CMAKE_CXX_FLAGS_INIT "${tripod_target_flags}")
-set(CMAKE_EXE_LINKER_FLAGS_INIT "-fuse-ld=lld-19")
+set(CMAKE_EXE_LINKER_FLAGS_INIT "-fuse-ld=lld-${tripod_llvm}")
 set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
 
 # A card keeps the whole program in memory, so the unwind tables of our code go into the symbol file, and the backtrace

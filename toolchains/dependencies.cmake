@@ -20,7 +20,7 @@ tripod_dependency(inih inih)
 tripod_dependency(nghttp2 nghttp2)
 tripod_dependency(llhttp llhttp)
 # Debian's stripping has invalidated this archive's table of significant addresses, and lld would warn in every link.
-execute_process(COMMAND llvm-objcopy-19 --preserve-dates --remove-section=.llvm_addrsig
+execute_process(COMMAND llvm-objcopy-${tripod_llvm} --preserve-dates --remove-section=.llvm_addrsig
   ${archive_llhttp} ${CMAKE_BINARY_DIR}/libllhttp.a COMMAND_ERROR_IS_FATAL ANY)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${archive_llhttp})
 set_property(TARGET dep_llhttp PROPERTY INTERFACE_LINK_LIBRARIES ${CMAKE_BINARY_DIR}/libllhttp.a)

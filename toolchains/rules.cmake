@@ -20,7 +20,8 @@ target_compile_options(tripod_flags INTERFACE
   -Wnon-virtual-dtor -Woverloaded-virtual -Wcast-align -Wimplicit-fallthrough -Wswitch-enum
   -Wno-missing-field-initializers)
 target_compile_definitions(tripod_flags INTERFACE BOOST_JSON_STATIC_LINK BOOST_NO_RTTI _GLIBCXX_ASSERTIONS)
-if(TRIPOD_WERROR)
+# A later compiler has new warnings, which must not keep anybody from building.
+if(TRIPOD_WERROR AND tripod_llvm EQUAL 19)
   target_compile_options(tripod_flags INTERFACE -Werror)
 endif()
 target_link_options(tripod_flags INTERFACE -Wl,--gc-sections)
@@ -135,7 +136,8 @@ function(tripod_program name)
   if(NOT TRIPOD_SANITIZE AND NOT TRIPOD_COVERAGE)
     target_link_options(${name} PRIVATE -Wl,--icf=safe)  # equal functions whose addresses nobody compares become one
     add_custom_command(TARGET ${name} POST_BUILD
-      COMMAND llvm-objcopy-19 --only-keep-debug $<TARGET_FILE:${name}> $<TARGET_FILE:${name}>.debug
-      COMMAND llvm-objcopy-19 --strip-all --add-gnu-debuglink=$<TARGET_FILE:${name}>.debug $<TARGET_FILE:${name}>)
+      COMMAND llvm-objcopy-${tripod_llvm} --only-keep-debug $<TARGET_FILE:${name}> $<TARGET_FILE:${name}>.debug
+      COMMAND llvm-objcopy-${tripod_llvm} --strip-all --add-gnu-debuglink=$<TARGET_FILE:${name}>.debug
+        $<TARGET_FILE:${name}>)
   endif()
 endfunction()

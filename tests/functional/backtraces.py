@@ -3,6 +3,7 @@
 import re
 
 from harness import ROOT, run, tripod_cluster
+from project import llvm
 
 CLUSTER = False
 ABOVE = "inner outer main .*"
@@ -30,6 +31,6 @@ def test_each_kind_of_crash(t):
 
 def test_the_product_has_unwind_tables_only_for_libraries(t):
     def section_bytes(file, name):
-        return int(re.search(rf"(?m)^{name} +(\d+)", run(["llvm-size-19", "-A", file]).out)[1])
+        return int(re.search(rf"(?m)^{name} +(\d+)", run([llvm("llvm-size"), "-A", file]).out)[1])
     binary = tripod_cluster.program("tripod")
     assert section_bytes(binary, ".eh_frame") < 1 << 20 < section_bytes(f"{binary}.debug", ".debug_frame")

@@ -10,6 +10,7 @@ from pathlib import Path
 import image_files
 from harness import ROOT, peer, run
 from pod_lab import Boards, apply, fresh_namespace
+from project import llvm
 from web_lab import Visitor, address_of, lose_board, page, pool_of, service, start_shop, wait_everywhere
 
 ON_REQUEST = True
@@ -21,7 +22,7 @@ DEFINITIONS = os.environ.get("TRIPOD_GATEWAY_API")
 
 
 def traefik_image(folder):
-    run(["llvm-strip-19", "-o", folder / "traefik", peer("traefik")])
+    run([llvm("llvm-strip"), "-o", folder / "traefik", peer("traefik")])
     loader = Path("/lib64/ld-linux-x86-64.so.2")  # all that the program needs besides itself
     return image_files.Image([image_files.tar([
         *map(image_files.folder, ("bin", "lib64")),

@@ -28,11 +28,11 @@ def release(t, name, *flags):
 
 def test_the_package_has_the_optimized_and_hardened_binary(t):
     binary = release(t, "first") / NAME
-    headers = run(["llvm-readelf-19", "--headers", "--dynamic-table", binary]).out
+    headers = run([project.llvm("llvm-readelf"), "--headers", "--dynamic-table", binary]).out
     for wanted in (r"\.text\.hot", "GNU_RELRO", "NOW PIE", r"GNU_STACK .* RW "):
         assert re.search(wanted, headers), (wanted, headers)
     assert "__llvm_prf" not in headers and binary.stat().st_size <= project.BINARY_BYTES_MAX
-    symbols = run(["llvm-objdump-19", "--syms", f"{binary}.debug"]).out
+    symbols = run([project.llvm("llvm-objdump"), "--syms", f"{binary}.debug"]).out
     assert re.search(r"\.text\.hot.*N6tripod4kube", symbols), "the profile has reached our own code"
     run(["dpkg-deb", "-x", *binary.parent.glob("*.deb"), t.folder / "root"])
     assert filecmp.cmp(binary, t.folder / "root/usr/bin/tripod", shallow=False)

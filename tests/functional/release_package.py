@@ -68,7 +68,8 @@ def test_the_list_for_imager_describes_the_images_of_raspberry_pis(t):
     packed = folder / imager_list.image_name("raspberry-pi-4")
     packed.write_bytes(lzma.compress(image))
     imager_list.write(folder, ["uefi-amd64", "raspberry-pi-4"], "https://example.org/tripod/", 86400)
-    listed = json.loads(next(folder.glob("*.rpi-imager-manifest")).read_text())
+    listed = json.loads((folder / f"tripod-{project.version()}.rpi-imager-manifest").read_text())
+    assert listed == json.loads((folder / "tripod.rpi-imager-manifest").read_text())
     (entry,), (device,) = listed["os_list"], listed["imager"]["devices"]
     assert (entry["extract_size"], entry["extract_sha256"]) == (len(image), hashlib.sha256(image).hexdigest())
     assert (entry["url"], entry["image_download_size"]) == (f"https://example.org/tripod/{packed.name}", packed.stat().st_size)
@@ -91,7 +92,7 @@ def test_a_useless_profile_is_refused(t):
         assert "expected a profile" in refusal("--optimize")
     for function, count in (("main", 5), ("_ZN6tripod9apiserver1fEv", 0)):
         text.write_text(f":ir\n{function}\n1\n1\n{count}\n")
-        run(["llvm-profdata-19", "merge", "-o", profile, text])
+        run([project.llvm("llvm-profdata"), "merge", "-o", profile, text])
         assert "expected a profile" in refusal("--optimize")
     assert "is not a folder" in refusal("--optimize", "--profiles", profile)
     for given, wanted in ((t.folder, f"The folder has {profile.name}"), (profile, f"this profile is for {project.HOST_ARCH}")):
@@ -101,12 +102,12 @@ def test_a_useless_profile_is_refused(t):
 
 def test_the_binary_is_hardened(t):
     binary = release(t) / NAME
-    headers = run(["llvm-readelf-19", "--program-headers", "--dynamic-table", "--notes", binary]).out
+    headers = run([project.llvm("llvm-readelf"), "--program-headers", "--dynamic-table", "--notes", binary]).out
     for wanted in ("file type is DYN", "GNU_RELRO", "NOW PIE", r"GNU_STACK .* RW ", "Build ID"):
         assert re.search(wanted, headers), (wanted, headers)
     assert "INTERP" not in headers and "NEEDED" not in headers and binary.stat().st_size <= project.BINARY_BYTES_MAX
     # Of our own code: Debian's libraries bring the same symbols into the binary.
-    called = run(["llvm-nm-19", "--undefined-only", *(ROOT / "build/release/platform").rglob("*.a")]).out
+    called = run([project.llvm("llvm-nm"), "--undefined-only", *(ROOT / "build/release/platform").rglob("*.a")]).out
     for wanted in ("__stack_chk_fail", "__glibcxx_assert_fail", r"__\w+_chk\n"):
         assert re.search(wanted, called), wanted
 

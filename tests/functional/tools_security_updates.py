@@ -15,6 +15,7 @@ import build_number
 import debian_archive
 import least_versions
 import project
+import release_command
 import sysroot_command
 import third_party
 
@@ -104,6 +105,9 @@ def test_a_least_version_comes_from_a_later_suite_or_is_warned_of(t):
     archive.publish("forky", "2.0~rc1-1")
     assert archive.in_sysroot() == "1.0-1" and "It has a fix" in archive.errors.getvalue()
     assert "WARNING: libx-dev is 1.0-1" in archive.document(third_party.NOTICES)
+    old = [debian_archive.Package("libx-dev", version, "amd64", t.folder) for version in ("1.0-1", "1.3-1")]
+    assert "It has a fix" in refusal(lambda: release_command.check_least_versions(old))
+    release_command.check_least_versions(old[1:])
     archive.publish("sid", "1.3-1")
     assert archive.in_sysroot(True) == "1.3-1" and "WARNING" not in archive.document(third_party.NOTICES)
     shutil.rmtree(archive.folder / "dists/sid")
@@ -120,7 +124,7 @@ def test_a_library_that_needs_a_later_c_library_is_not_taken(t):
     least_versions.check_links([library], sysroot, t.folder / "program")
     later = t.folder / library.parent.name / library.name
     later.parent.mkdir()
-    run(["llvm-objcopy-19", "--redefine-sym=fclose=fclose_of_2030", library, later])
+    run([project.llvm("llvm-objcopy"), "--redefine-sym=fclose=fclose_of_2030", library, later])
     assert "fclose_of_2030" in refusal(lambda: least_versions.check_links([later], sysroot, t.folder / "program"))
 
 

@@ -1,6 +1,7 @@
 """The README's commands set a machine up for an ordinary user, and do not depend on Debian sid or conda-forge."""
 
 import os
+import shutil
 import socket
 import sys
 from pathlib import Path
@@ -34,6 +35,17 @@ def test_a_user_without_rights_is_told_what_root_must_run(t):
     environment = mocks(t, "refused", id="echo 1000", dpkg_query="true", sudo="exit 1")
     done = run([ROOT / "tools/install-deps", "absent"], env=environment, check=False)
     assert done.code == 1 and "run as root: apt-get update && apt-get install absent" in done.err, done
+
+
+def test_a_later_debian_gets_its_own_clang(t):
+    programs = t.folder / "programs"
+    programs.mkdir()
+    for name in ("dirname", "basename", "sed", "sort", "awk", "mktemp", "rm", "env"):
+        (programs / name).symlink_to(shutil.which(name))
+    mocks(t, "later", id="echo 0", dpkg_query="true", apt_get="true",
+          apt_cache="printf '%s\\n' clang-22 clang-18 clang-21 clang-tidy-20 clang-20-doc")
+    done = run([ROOT / "tools/install-deps", "build"], env={"PATH": f"{t.folder / 'later'}:{programs}"})
+    assert done.err.startswith("installing clang-21 lld-21 llvm-21 "), done
 
 
 def without_archive(t, name):

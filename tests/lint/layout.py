@@ -5,13 +5,18 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from source import ROOT, Finding, is_cpp
 
-FORMATTER = "clang-format-19"
+sys.path.append(str(ROOT / "tools/lib"))
+
+import project  # noqa: E402
+
+FORMATTER = project.llvm("clang-format")
 FILES_PER_CALL = 100
 
 
@@ -49,7 +54,9 @@ def check_script(path, text):
 
 
 def check(tree):
-    yield from check_all_cpp({path: text for path, text in tree.items() if is_cpp(path)})
+    # Other versions of the formatter break some lines differently, so they check only the samples.
+    if project.llvm_version() == 19 or "CMakeLists.txt" not in tree:
+        yield from check_all_cpp({path: text for path, text in tree.items() if is_cpp(path)})
     for path, text in tree.items():
         yield from check_script(path, text)
 

@@ -11,6 +11,7 @@ import time
 import emulated_boards
 from emulated_boards import Options
 from harness import ROOT, Failure, run, tripod_cluster
+from project import llvm
 from workload import Writer, nothing_lost, present
 
 ON_REQUEST = True
@@ -58,9 +59,9 @@ class Debugger:
 
 def code_of(symbol):
     """The first bytes of a function, no further than to the end of their page, and where in the page they are."""
-    symbols = subprocess.check_output(["llvm-nm-19", "--demangle", f"{PROGRAM}.debug"], text=True)
+    symbols = subprocess.check_output([llvm("llvm-nm"), "--demangle", f"{PROGRAM}.debug"], text=True)
     address = int(re.search(rf"(?m)^([0-9a-f]+) . {re.escape(symbol)}(?:\[abi:cxx11\])?\(", symbols)[1], 16)
-    text = re.search(r" \.text +PROGBITS +(\w+) (\w+)", subprocess.check_output(["llvm-readelf-19", "-S", PROGRAM], text=True))
+    text = re.search(r" \.text +PROGBITS +(\w+) (\w+)", subprocess.check_output([llvm("llvm-readelf"), "-S", PROGRAM], text=True))
     at = address - int(text[1], 16) + int(text[2], 16)
     return PROGRAM.read_bytes()[at:at + min(CODE_BYTES, PAGE - at % PAGE)], at % PAGE
 

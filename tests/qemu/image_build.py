@@ -129,7 +129,7 @@ def test_the_role_kubelet_brings_crun_and_modules_for_pods(t):
     (root / "lib").symlink_to("usr/lib")
     files = {name: data for name, (mode, data) in cpio_names(gzip.decompress(packed)).items() if mode & 0o170000 == 0o100000}
     # crun starts by running /proc/self/exe again, which is the emulator here. The loader fails if a library is missing.
-    assert "libseccomp" in run(["qemu-aarch64-static", "-L", root, root / "lib/ld-linux-aarch64.so.1", "--list", root / "usr/bin/crun"]).out
+    assert "libseccomp" in run(["qemu-aarch64", "-L", root, root / "lib/ld-linux-aarch64.so.1", "--list", root / "usr/bin/crun"]).out
     modules = {file.name.partition(".")[0].replace("-", "_") for file in root.rglob("*.ko.xz")}
     wanted = {"overlay", "nft_masq", "nft_compat", "wireguard", "tun", "macvlan", "cifs", "nfsv4", "cp210x", "ch341", "cdc_acm", "r8152",
               "ax88179_178a", "i2c_dev", "uvcvideo", "dm_crypt",

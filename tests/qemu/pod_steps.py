@@ -5,9 +5,9 @@ import subprocess
 from pathlib import PurePosixPath
 
 import debian_archive
-import image_command
 import image_files
 import pod_parts
+import project
 from update_steps import KUBECTL, tripod
 
 PACKAGES = ["busybox-static", "nginx", "valkey-tools", "libatomic1", "libc6", "libcap2", "libcrypt1", "libgcc-s1", "libjemalloc2",
@@ -26,7 +26,7 @@ def layer(files, more=()):
 
 def busybox_layer(packages, arch):
     program, _ = pod_parts.find(packages, "usr/bin/busybox", "the image")
-    names = set(subprocess.run([image_command.EMULATORS[arch], program, "--list"], check=True, capture_output=True, text=True).stdout.split())
+    names = set(subprocess.run([project.EMULATORS[arch], program, "--list"], check=True, capture_output=True, text=True).stdout.split())
     links = [image_files.link(f"usr/bin/{name}", "busybox") for name in sorted(names - {"busybox"})]
     return layer(pod_parts.with_libraries(packages, ["usr/bin/busybox"]), [
         *links, image_files.link("bin", "usr/bin"), image_files.folder("tmp", mode=0o1777), image_files.folder("etc"),

@@ -21,6 +21,7 @@ KEYS = {
              "disk-device": False, "network-device": False, "random-device": False, "device-tree": False, "firmware": False,
              "arguments": False},
 }
+NEWEST_SUITE = "sid"
 OPTIONAL_SECTIONS = {"firmware", "uefi", "qemu"}
 CHOICES = {("board", "arch"): ("arm64", "armhf", "amd64"), ("board", "preset"): ("aarch64", "armhf", "release"),
            ("kernel", "compress"): ("gzip", "none")}
@@ -110,7 +111,10 @@ def read(file):
     return row
 
 
-def board(name):
+def board(name, newest_firmware=False):
     if name not in names():
         raise RowError(f"no board `{name}`; there are {', '.join(names())}")
-    return read(BOARDS / name / "board.ini")
+    row = read(BOARDS / name / "board.ini")
+    if newest_firmware and "firmware" in row.sections:
+        row.sections["firmware"]["suite"] = NEWEST_SUITE
+    return row

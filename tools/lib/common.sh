@@ -74,3 +74,23 @@ with_lock() {
     "$@" 9>&-
   ) 9>"$cache/$name.lock"
 }
+
+# offered_packages PREFIX: the names that apt can install and that begin with PREFIX.
+offered_packages() {
+  # A fresh container has no package lists.
+  [ -n "$(apt-cache pkgnames clang-)" ] || as_root apt-get update -qq >&2 </dev/null
+  apt-cache pkgnames "$1"
+}
+
+# llvm_version: the lowest version from 19 on that is installed with its linker and tools, or else that apt offers.
+llvm_version() {
+  local version
+  for version in {19..60}; do
+    if type "clang-$version" "ld.lld-$version" "llvm-ar-$version" >/dev/null 2>&1; then
+      echo "$version"
+      return
+    fi
+  done
+  version=$(offered_packages clang- | sed -n 's/^clang-\([0-9]*\)$/\1/p' | sort -n | awk '$1 >= 19 && !found++')
+  echo "${version:-19}"
+}

@@ -125,8 +125,8 @@ class Apt:
     """An apt with one suite of Debian and its updates for one architecture; sources, lists, cache and an empty dpkg status are in one
     folder. `gaps` says why it may not know the newest updates."""
 
-    def __init__(self, folder, arch, suite, component="main"):
-        self.folder, self.arch, self.suite, self.component = Path(folder), arch, suite, component
+    def __init__(self, folder, arch, suite, component="main", sources=False):
+        self.folder, self.arch, self.suite, self.component, self.sources = Path(folder), arch, suite, component, sources
         for name in ("lists/partial", "archives/partial", "sources"):
             (self.folder / name).mkdir(parents=True)
         (self.folder / "status").touch()
@@ -188,6 +188,8 @@ Acquire::IndexTargets::deb::Contents-deb::DefaultEnabled "false";
     def read_lists(self, suite, name):
         suffix, source = machine_source(self.entries, "Debian-Security" if suite.endswith("-security") else "Debian")
         file = self.folder / f"sources/{suite}{suffix}"
+        if self.sources:
+            source = re.sub(r"^(Types: )?deb\b", r"\1deb-src", source)
         file.write_text(source.replace("SUITE", name).replace("COMPONENT", self.component))
         self.run("apt-get", "update", "-qq", "--error-on=any", "--no-list-cleanup", "-o", f"Dir::Etc::SourceList={file}",
                  "-o", "Dir::Etc::SourceParts=/dev/null")
@@ -239,13 +241,13 @@ Acquire::IndexTargets::deb::Contents-deb::DefaultEnabled "false";
 
 
 @contextlib.contextmanager
-def apt_of(arch, suite, component="main", strict=False):
+def apt_of(arch, suite, component="main", strict=False, sources=False):
     """An Apt for as long as it is needed; its folder is also a place for files that are not finished. `strict`: fails unless
-    the suite's updates can be read."""
+    the suite's updates can be read. `sources`: it knows the source packages instead."""
     CACHE.mkdir(parents=True, exist_ok=True)
     place = Path(tempfile.mkdtemp(prefix="apt-", dir=CACHE))
     try:
-        apt = Apt(place, arch, suite, component)
+        apt = Apt(place, arch, suite, component, sources)
         if strict and apt.gaps:
             raise ArchiveError(apt.gaps[0])
         yield apt

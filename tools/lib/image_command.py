@@ -38,6 +38,7 @@ BOOT_ROM_FILES = {"bootcode.bin"}  # what the first partition has to have, too
 # Without a config.txt beside it, bootcode.bin does not follow autoboot.txt (raspberrypi/firmware#1413).
 FIRST_CONFIG_TXT = b"# The firmware needs this file to exist. Its settings are in config.txt of the boot slot.\n"
 INI_BYTES_MAX, PKI_BYTES_MAX = 256 << 10, 1 << 20
+NEWEST_FIRMWARE_HELP = "give the Pi 3 and 4 Debian's newest boot firmware instead of that of Debian 13"
 OPERATORS_FILES = ("admin.key", "admin.conf", "update.key")
 
 
@@ -73,7 +74,7 @@ def init_of(row, binary):
         binary = built_binary(row)
     with tempfile.TemporaryDirectory() as place:
         stripped = Path(place) / "init"
-        done = subprocess.run(["llvm-strip-19", "--strip-all", "-o", stripped, binary], capture_output=True, text=True)
+        done = subprocess.run([project.llvm("llvm-strip"), "--strip-all", "-o", stripped, binary], capture_output=True, text=True)
         if done.returncode != 0:
             raise CommandError(f"{binary}: {done.stderr.strip()}")
         data = stripped.read_bytes()
@@ -241,12 +242,9 @@ def read_bounded(file, bytes_max):
     return file.read_bytes()
 
 
-EMULATORS = {"arm64": "qemu-aarch64-static", "armhf": "qemu-arm-static", "amd64": "qemu-x86_64-static"}
-
-
 def check_config(row, file):
     """What the board would refuse is refused here, by the very program that goes onto the card."""
-    done = subprocess.run([EMULATORS[row.text("board", "arch")], built_binary(row), "check-config", file, "--no-files"],
+    done = subprocess.run([project.EMULATORS[row.text("board", "arch")], built_binary(row), "check-config", file, "--no-files"],
                           capture_output=True, text=True)
     if done.returncode != 0:
         raise CommandError(done.stderr.strip().removeprefix("tripod: "))
@@ -283,9 +281,9 @@ def use_kernel_of(other: board_rows.Row, row: board_rows.Row) -> None:
     row.sections["kernel"]["modules"] = ", ".join(name for name in row.words("kernel", "modules") if name not in absent)
 
 
-def collect(board, binary=None, renew=False, pods=False, kernel_of=None, release_key=b""):
+def collect(board, binary=None, renew=False, pods=False, kernel_of=None, release_key=b"", newest_firmware=False):
     """(row, parts) of a board's image, all but what people configure."""
-    row, parts, epoch = board_rows.board(board), Parts(), epoch_of_build()
+    row, parts, epoch = board_rows.board(board, newest_firmware), Parts(), epoch_of_build()
     if kernel_of:
         use_kernel_of(board_rows.board(kernel_of), row)
     parts.built = binary is None
@@ -384,9 +382,10 @@ def write(collected, output, config=None, pki=None, compress=True, update_key=No
 
 
 def write_generic(board: str, output: Path, compress: bool = True, binary: Path | None = None, kernel_of: str | None = None,
-                  release_key: bytes = b"") -> Parts:
+                  release_key: bytes = b"", newest_firmware: bool = False) -> Parts:
     """The image of a release: it can run pods, and has neither a configuration nor secrets."""
-    return write(collect(board, binary=binary, pods=True, kernel_of=kernel_of, release_key=release_key), output, compress=compress, generic=True)
+    collected = collect(board, binary=binary, pods=True, kernel_of=kernel_of, release_key=release_key, newest_firmware=newest_firmware)
+    return write(collected, output, compress=compress, generic=True)
 
 
 def write_update(collected, output, key, version=None):
@@ -407,7 +406,7 @@ def write_update(collected, output, key, version=None):
 def own_program(row):
     """The tripod that runs here: of this machine when it was built, else the board's in an emulator."""
     here = ROOT / "build/release/firmware/tripod"
-    return [here] if here.exists() else [EMULATORS[row.text("board", "arch")], built_binary(row)]
+    return [here] if here.exists() else [project.EMULATORS[row.text("board", "arch")], built_binary(row)]
 
 
 def beside(output, suffix):
@@ -428,8 +427,11 @@ def arguments():
                         "whose --config has the role kubelet")
     parser.add_argument("--binary", type=Path, help="an init of your own; what tools/build makes otherwise")
     parser.add_argument("--renew", action="store_true", help="ask Debian for the newest packages now, and not only once a week")
+    parser.add_argument("--newest-firmware", action="store_true", help=NEWEST_FIRMWARE_HELP)
     parser.add_argument("--no-xz", action="store_true", help="leave the compressed image away")
     options = parser.parse_args()
+    if options.newest_firmware and "firmware" not in board_rows.board(options.board).sections:
+        parser.error(f"--newest-firmware: a card of {options.board} has no firmware")
     for file in (options.config, options.binary, options.update_key):
         if file and not file.is_file():
             parser.error(f"{file}: no such file")
@@ -443,10 +445,10 @@ def main():
     try:
         check_output(options.output)
         pods = options.pods or options.config is not None and pod_parts.wanted_by(options.config)
-        row, is_changed = board_rows.board(options.board), tree_is_changed()
+        row, is_changed = board_rows.board(options.board, options.newest_firmware), tree_is_changed()
         epoch_of_build()  # fails early
         build_number.export([*linked_packages(row.text("board", "arch"), options.renew), *image_packages(row, pods, options.renew)])
-        collected = collect(options.board, options.binary, pods=pods)
+        collected = collect(options.board, options.binary, pods=pods, newest_firmware=options.newest_firmware)
         parts = write(collected, options.output, options.config, options.pki, not options.no_xz, options.update_key)
     except (CommandError, board_rows.RowError, debian_archive.ArchiveError, disk_image.ImageError, OSError) as error:
         sys.exit(f"tools/image: {error}")

@@ -13,6 +13,7 @@ import project
 
 ICON = project.ROOT / "docs/pictures/icon.svg"
 CHUNK_BYTES = 1 << 20
+FIXED_NAME = "tripod.rpi-imager-manifest"  # the same in every release
 
 
 def image_name(board: str) -> str:
@@ -52,4 +53,5 @@ def write(folder: Path, boards: list[str], base_url: str, epoch: int) -> None:
     if systems:
         shutil.copyfile(ICON, folder / ICON.name)
         text = json.dumps({"imager": {"devices": devices}, "os_list": systems}, indent=2)
-        (folder / f"tripod-{project.version()}.rpi-imager-manifest").write_text(text + "\n")
+        for name in (f"tripod-{project.version()}.rpi-imager-manifest", FIXED_NAME):
+            (folder / name).write_text(text + "\n")

@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 from typing import NamedTuple
 
-from project import ROOT
+from project import ROOT, llvm
 from tripod_cluster import ClusterError, peer
 
 SOURCES = ROOT / "tools/instruction-counter"
@@ -45,8 +45,8 @@ class CountedProgram:
 def build_plugin(folder: Path) -> Path:
     """Also checks it against a program whose count is known."""
     plugin, known, rounds = folder / "plugin.so", folder / "known", 1_000_000
-    subprocess.run(["clang-19", "-std=gnu23", "-O2", "-Wall", "-Wextra", "-shared", "-fPIC", SOURCES / "plugin.c", "-o", plugin], check=True)
-    subprocess.run(["clang-19", "--target=aarch64-linux-gnu", "-fuse-ld=lld-19", "-nostdlib", "-static", f"-DROUNDS={rounds}",
+    subprocess.run([llvm("clang"), "-std=gnu23", "-O2", "-Wall", "-Wextra", "-shared", "-fPIC", SOURCES / "plugin.c", "-o", plugin], check=True)
+    subprocess.run([llvm("clang"), "--target=aarch64-linux-gnu", "-fuse-ld=" + llvm("lld"), "-nostdlib", "-static", f"-DROUNDS={rounds}",
                     SOURCES / "known_count.S", "-o", known], check=True)
     program = CountedProgram(folder / "known-counted", known, PROCESSORS[0], plugin)
     subprocess.run([program.path], check=True)

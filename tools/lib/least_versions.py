@@ -66,8 +66,8 @@ def check_links(archives: list[Path], sysroot: Path, output: Path) -> None:
     if not archives:
         raise ArchiveError("it has no static library")
     triple = archives[0].parent.name
-    debian_archive.run(["clang++-19", f"--target={triple}", f"--sysroot={sysroot}", "-fuse-ld=lld-19", "-static", "-o", output,
-                        "-Wl,--whole-archive", *archives, "-Wl,--no-whole-archive", "-xc++", "-"], input="int main() {}")
+    debian_archive.run([project.llvm("clang++"), f"--target={triple}", f"--sysroot={sysroot}", "-fuse-ld=" + project.llvm("lld"),
+                        "-static", "-o", output, "-Wl,--whole-archive", *archives, "-Wl,--no-whole-archive", "-xc++", "-"], input="int main() {}")
 
 
 def take_from(suite: str, arch: str, least: Least, sysroot: Path) -> None:

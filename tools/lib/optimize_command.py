@@ -10,13 +10,12 @@ import tempfile
 from pathlib import Path
 
 import debian_archive
+import least_versions
 import project
 import sysroot_command
 import training_load
-from image_command import EMULATORS
 from tripod_cluster import ClusterError, program
 
-PROFDATA = "llvm-profdata-19"
 RUNTIME_ARCHES = {"amd64": "x86_64", "arm64": "aarch64", "armhf": "armhf"}
 EMULATOR_FLAGS = {"arm64": ["-cpu", "cortex-a72"]}  # the default CPU has pointer authentication, which is very slow to emulate
 
@@ -56,29 +55,41 @@ def check_profile(file: Path, arch: str) -> None:
                            f"release for {arch}. The folder has {found}.")
     if (named := file.stem.rpartition("-")[2]) in RUNTIME_ARCHES and named != arch:
         raise ProfileError(f"{file}: this profile is for {named}; expected one for {arch}")
-    subprocess.run([project.ROOT / "tools/install-deps", "llvm-19"], check=True)
-    shown = subprocess.run([PROFDATA, "show", "--counts", "--function=N6tripod9apiserver", file], capture_output=True, text=True, errors="replace")
+    subprocess.run([project.ROOT / "tools/install-deps", "llvm"], check=True)
+    shown = subprocess.run([project.llvm("llvm-profdata"), "show", "--counts", "--function=N6tripod9apiserver", file],
+                           capture_output=True, text=True, errors="replace")
     if shown.returncode != 0:
         raise ProfileError(f"{file}: expected a profile, but this file is damaged or of another kind")
     if not re.search(r"Block counts: \[.*[1-9]", shown.stdout):
         raise ProfileError(f"{file}: expected a profile in which tripod's API server has run")
 
 
+def runtime_packages(arch: str) -> list[debian_archive.Package]:
+    """The profile's format depends on the compiler's version, and Debian 13 does not have every version."""
+    name = project.llvm("libclang-rt") + "-dev"
+    for suite in (sysroot_command.SUITE, *least_versions.LATER_SUITES):
+        try:
+            return list(debian_archive.fetch(arch, suite, "main", name))
+        except debian_archive.ArchiveError as error:
+            debian_archive.warn(f"{suite}: {str(error).splitlines()[-1]}")
+    raise debian_archive.ArchiveError(f"no suite of Debian has {name} for {arch}")
+
+
 def record_profile(arch: str, output: Path) -> None:
     preset = f"{project.preset_for(arch)}-instrumented"
     build("release", *training_load.CLIENTS)
-    launcher = [] if arch == project.HOST_ARCH else [EMULATORS[arch], *EMULATOR_FLAGS.get(arch, [])]
+    launcher = [] if arch == project.HOST_ARCH else [project.EMULATORS[arch], *EMULATOR_FLAGS.get(arch, [])]
     if launcher:
-        subprocess.run([project.ROOT / "tools/install-deps", "qemu-user-static"], check=True)
-    runtime, = (file for package in debian_archive.fetch(arch, sysroot_command.SUITE, "main", "libclang-rt-19-dev")
+        subprocess.run([project.ROOT / "tools/install-deps", "qemu-user"], check=True)
+    runtime, = (file for package in runtime_packages(arch)
                 for file in package.folder.rglob(f"libclang_rt.profile-{RUNTIME_ARCHES[arch]}.a"))
     # Debian's stripping has invalidated this table, and lld would warn of it.
-    subprocess.run(["llvm-objcopy-19", "--remove-section=.llvm_addrsig", runtime, output.parent / runtime.name], check=True)
+    subprocess.run([project.llvm("llvm-objcopy"), "--remove-section=.llvm_addrsig", runtime, output.parent / runtime.name], check=True)
     copy_if_changed(output.parent / runtime.name, project.ROOT / "build" / preset / "profile-runtime.a")
     build(preset, "tripod")
     print(f"running the training load on {arch}", file=sys.stderr, flush=True)
     recorded = training_load.run(preset, launcher, output.parent)
-    subprocess.run([PROFDATA, "merge", "--output", output, *recorded], check=True)
+    subprocess.run([project.llvm("llvm-profdata"), "merge", "--output", output, *recorded], check=True)
 
 
 def optimize(arch: str, profile: Path | None = None) -> None:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 import board_config
 import board_rows
 import debian_archive
+import project
 
 FILE = board_rows.BOARDS / "pods.ini"
 
@@ -33,7 +34,7 @@ def wanted_by(config):
 
 def links_of(program):
     """(the path of its loader or None, the names of the libraries that it needs)"""
-    text = debian_archive.run(["llvm-readelf-19", "--program-headers", "--dynamic-table", program])
+    text = debian_archive.run([project.llvm("llvm-readelf"), "--program-headers", "--dynamic-table", program])
     loader = re.search(r"program interpreter: /(\S+)\]", text)
     return loader and loader[1], re.findall(r"\(NEEDED\)\s+Shared library: \[(\S+)\]", text)
 

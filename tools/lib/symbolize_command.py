@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from project import ROOT
+from project import ROOT, llvm
 
 BACKTRACE = re.compile(r"backtrace: signal (\d+) build-id ([0-9a-f]+) frames((?: 0x[0-9a-f]+)*)(?: possible-caller (0x[0-9a-f]+))?")
 EM_X86_64 = 62
@@ -14,7 +14,7 @@ EM_X86_64 = 62
 
 def find_symbols(build_id: str, place: Path) -> Path | None:
     for file in sorted(place.rglob("*.debug")) if place.is_dir() else [place]:
-        notes = subprocess.run(["llvm-readelf-19", "--notes", "--section-headers", file], capture_output=True, text=True).stdout
+        notes = subprocess.run([llvm("llvm-readelf"), "--notes", "--section-headers", file], capture_output=True, text=True).stdout
         if f"Build ID: {build_id}\n" in notes and ".symtab" in notes:
             return file
     return None
@@ -23,7 +23,7 @@ def find_symbols(build_id: str, place: Path) -> Path | None:
 def has_frame_pointer(symbols: Path, address: int) -> bool:
     """Whether the x86-64 function had set its frame pointer when it came to this address. The unwind table of a function is a head with its
     range, and a row for each address at which the frame changes."""
-    tables = subprocess.run(["llvm-dwarfdump-19", "--debug-frame", symbols], capture_output=True, text=True, check=True).stdout
+    tables = subprocess.run([llvm("llvm-dwarfdump"), "--debug-frame", symbols], capture_output=True, text=True, check=True).stdout
     for head in re.finditer(r" FDE cie=\w+ pc=(\w+)\.\.\.(\w+)", tables):
         if 0 < int(head[1], 16) <= address < int(head[2], 16):
             rows = re.findall(r"(0x\w+): CFA=(\w+)", tables[head.end():tables.find(" FDE ", head.end())])
@@ -32,7 +32,7 @@ def has_frame_pointer(symbols: Path, address: int) -> bool:
 
 
 def functions_at(symbols: Path, addresses: list[str]) -> list[str]:
-    done = subprocess.run(["llvm-addr2line-19", "-Cf", "-e", symbols, *addresses], input="", capture_output=True, text=True, check=True)
+    done = subprocess.run([llvm("llvm-addr2line"), "-Cf", "-e", symbols, *addresses], input="", capture_output=True, text=True, check=True)
     return done.stdout.splitlines()[::2]
 
 
@@ -54,7 +54,7 @@ def main() -> None:
     crashes = BACKTRACE.findall(options.log.read().replace(b"\0", b"").decode(errors="replace"))  # UTF-16, too
     if not crashes:
         sys.exit("tools/symbolize: no `backtrace:` line in the input")
-    if subprocess.run([ROOT / "tools/install-deps", "llvm-19"]).returncode != 0:
+    if subprocess.run([ROOT / "tools/install-deps", "llvm"]).returncode != 0:
         sys.exit(1)
     missing = set()
     for number, build_id, frames, possible_caller in crashes:

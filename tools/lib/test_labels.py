@@ -4,7 +4,7 @@ from project import HOST_ARCH, preset_for
 
 SANITIZED = ["unit", "scenario", "sim", "fuzz-smoke", "vectors"]
 CTEST_LABELS = [*SANITIZED, "oracle"]
-EMULATORS = {"aarch64": "qemu-aarch64-static", "armhf": "qemu-arm-static"}
+EMULATORS = {"aarch64": "qemu-aarch64", "armhf": "qemu-arm"}
 CROSS_TESTS, CROSS_TESTED = [f"{preset}-tests" for preset in EMULATORS], ["unit", "vectors"]  # presets, and their labels of ctest
 UNOPTIMIZED = "aarch64-unoptimized"  # only the file of boot-arm64 needs this build
 # In a server, only platform/linux starts threads. So ThreadSanitizer watches its tests, and real boards that use all their worker queues.

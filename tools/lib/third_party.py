@@ -86,6 +86,8 @@ def in_image(package: Package) -> Component:
 
 def notices(title: str, components: list[Component]) -> str:
     names_by_text: dict[str, list[str]] = {}
+    if licence := project.licence_file():
+        names_by_text[licence.read_text("utf-8", "replace")] = ["tripod"]
     for component in components:
         names_by_text.setdefault(component.copyright(), []).append(component.package.name)
     # Debian's copyright files refer to the common licences instead of repeating them.
