@@ -1,7 +1,7 @@
 #pragma once
 // How long the renewal of a Lease may wait to share a sync with other writes. A Lease does not
 // state its holder's deadline, so the bound comes from how that holder has behaved.
-// docs/concepts/disk-writes.md has the argument for each rule. Pure.
+// README.md has the argument for each rule. Pure.
 
 #include <map>
 #include <optional>

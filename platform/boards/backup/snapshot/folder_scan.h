@@ -3,7 +3,7 @@
 // time, so no link in it is followed. Calls block, and need root.
 //
 // If a scan finds no change, all entries were true together, from the end of the scan before it to
-// its own beginning. docs/concepts/backup-consistency.md says what a ctime proves of a file's
+// its own beginning. The README of backup/restic/consistency says what a ctime proves of a file's
 // content.
 
 #include <chrono>
