@@ -31,7 +31,8 @@ def test_a_dry_run_and_a_refusal_change_nothing(t):
     helm = {"annotations": {"meta.helm.sh/release-name": "notes"}}
     scratch = {"volumes": [{"name": "config", "emptyDir": {}}], "container": {"volumeMounts": [{"name": "config", "mountPath": "/config"}]}}
     lab.apply("default", claim_object("data"), workload("web", metadata=helm, fields={"strategy": {"type": "Recreate"}}, **with_claim("data")),
-              workload("db", kind="StatefulSet", fields={"replicas": 2}), workload("agent", kind="DaemonSet", **scratch), workload("start", container=START),
+              workload("db", kind="StatefulSet", fields={"replicas": 2}), workload("agent", kind="DaemonSet", **scratch),
+              workload("start", container=START),
               cron_job("dump", "true", "@yearly"), service("web"), service("db", kind="ClusterIP"), ingress("own", "web"),
               ingress("shared", "web", "db"), pod_lab.pod("bare", "exec sleep 1d"))
     wait_ready(lab, "web", "db", "agent", "bare", "start")

@@ -56,7 +56,8 @@ def test_rollouts_jobs_and_a_rolling_reboot_are_quiet(t):
     threading.Thread(target=answer_lookups, args=(server, host), daemon=True).start()
     use_name_server(lab, host)
     set_up(lab, f"alerts.webhook={lab.receiver.url.replace(host, 'push.example')}", f"alerts.patience={PATIENCE}s")
-    lab.apply("default", claim_object("dns"), workload("dns", fields={"strategy": {"type": "Recreate"}}, **with_claim("dns"), **preferring("board-3")),
+    lab.apply("default", claim_object("dns"),
+              workload("dns", fields={"strategy": {"type": "Recreate"}}, **with_claim("dns"), **preferring("board-3")),
               service("dns", 53), workload("web", **preferring("board-3")), service("web"), workload("pair", fields={"replicas": 2}),
               workload("db", kind="StatefulSet"), workload("agent", kind="DaemonSet"), workload("idle"), cron_job("tick", "sleep 2"))
     wait_ready(lab, "dns", "web", "pair", "db", "agent", "idle")

@@ -24,10 +24,11 @@ export const deleteClaim = (claim) =>
   runOperation(`Delete the claim ${claim}`, {command: "apps delete-claim", args: [claim]});
 
 /** @param {string} id */
-export const acceptDependency = (id) => operationDialog(`Let the boards depend on ${nameInId(id)}`, {
-  fields: paragraph("This changes nothing but the warning. The boards still need it."),
-  verb: "Accept it", command: () => ({command: "apps accept", args: [id, "dependency"]}),
-});
+export const acceptDependency = (id) =>
+  operationDialog(`Let the boards depend on ${nameInId(id)}`, {
+    fields: paragraph("This changes nothing but the warning. The boards still need it."),
+    verb: "Accept it", command: () => ({command: "apps accept", args: [id, "dependency"]}),
+  });
 
 /**
  * @param {string} id

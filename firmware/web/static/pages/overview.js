@@ -95,7 +95,8 @@ function applicationRisks(verdicts) {
   if (!apps) return verdicts.error && card("Applications", loaded(verdicts, () => []));
   const risky = downFirst(apps.filter((app) => hasRisk(app) && !app.accepted));
   return risky.length > 0 && card("Applications at risk", loaded(verdicts,
-    () => table(risky, {"Application": appLink, "State": readiness, [verdictTitle()]: verdictBadge})));
+    () => table(risky,
+      {"Application": appLink, "State": readiness, [verdictTitle()]: verdictBadge})));
 }
 
 function unfinishedSetup() {
