@@ -47,7 +47,7 @@ def test_a_dry_run_and_a_refusal_change_nothing(t):
     assert "default/start, which probably needs it" in lab.tripod("apps", "stop", "db", "--dry-run").out
     lab.refused("only one can have its host port", "apps", "restart", "default/start", "--yes")
     lab.refused("directly: accept, restart, stop", "apps", "stpo", "web")
-    assert "tripod.ini" not in lab.refused("alerts.patience: expected", "config", "set", "alerts.patience=3").err
+    lab.refused("alerts.patience: expected", "config", "set", "alerts.patience=3")
     lab.refused("a single pod", "apps", "stop", "bare", "--yes")
     lab.refused("a CronJob", "apps", "restart", "dump", "--yes")
     lab.refused("what follows the colon", "apps", "change-tag", "web", "busybox:2", "--yes")

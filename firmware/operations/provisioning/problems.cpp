@@ -4,7 +4,6 @@
 
 #include "firmware/management/changes/validation.h"
 #include "firmware/node/config/plausible.h"
-#include "firmware/protocol/requests/settings.h"
 #include "platform/base/text.h"
 #include "platform/boards/net/ip.h"
 
@@ -93,9 +92,7 @@ std::unexpected<Error> explain_refusal(const Context& context, const Change& cha
   const std::vector<Error> reasons = reasons_for_refusal(context, change, error);
   Error all = reasons.front();
   if (all.message == error.message) return std::unexpected(std::move(all));
-  // The board's own words name a line of a file, which helps only whoever has edited that.
-  if (error != ErrorCode::invalid || context.name != protocol::SetConfig::command)
-    context.progress(error.message);
+  context.progress(error.message);
   if (error != ErrorCode::invalid) return std::unexpected(std::move(all));
   TextList lines;
   for (const Error& each : reasons)
