@@ -46,4 +46,4 @@ def test_the_repair_is_finished_and_second_copies_heal_a_key(t):
         records = victim.ask(1, 6445, "GET", "/v1/status")["alerts"]["records"]
         assert all(any(contains(each, stored) for each in records) for stored in expected["alerts"]), records
         lab.check_data()
-        check_channel(t, folder, expected["offered"])
+        check_channel(t, folder, {"earlier": [], **expected["offered"]})
