@@ -4,7 +4,7 @@ each other. Failures in the midst of these operations are in tests/sim/operation
 import json
 
 from alert_receiver import Receiver
-from harness import Background, peer, run
+from harness import Background, peer, run, wait_for
 from managed_lab import Place
 
 PLACE, CLUSTER, LONG, SECONDS_MAX = Place(6, ("etcd-stable", "etcdctl")), False, True, 400
@@ -145,7 +145,8 @@ def test_real_etcd_is_watched_and_backed_up(t):
     kept = dict(lab.written)
     lab.write_data()
     members[1].stop()
-    lab.until("no quorum", lambda: ("NoQuorum", "cluster") in problems(lab))
+    # A status that begins while the quorum still seems to exist waits for the API's timeouts.
+    wait_for("no quorum", lambda: ("NoQuorum", "cluster") in problems(lab), 120, 1)
     assert "tripod recover" not in lab.tripod("status", check=False).out
     lab.refused("tripod cannot restore it", "restore", backup, "--dir", lab.home, "--yes")
 
