@@ -61,6 +61,12 @@ def ready_nodes(cluster):
     return sum(c["type"] == "Ready" and c["status"] == "True" for n in nodes for c in n["status"].get("conditions", []))
 
 
+def cause_of(error, story):
+    frames = traceback.extract_tb(error.__traceback__)
+    lines = [f"{story}.py:{frame.lineno}: " for frame in frames if Path(frame.filename).stem == story]
+    return f"{''.join(lines)}{type(error).__name__}: {error}"
+
+
 class TooLong(Exception):
     """Not a TimeoutError, which conditions take for "not yet"."""
 
@@ -163,7 +169,7 @@ class Run:
             return False
         except Exception as error:  # noqa: BLE001 - every failure of a test is reported alike
             signal.alarm(0)
-            self.outcome.failed.append(f"{story}.{test}")
+            self.outcome.fail(f"{story}.{test}", cause_of(error, story))
             print(f"  FAILED {test} ({time.monotonic() - begin:.1f} s)")
             detail = str(error) if isinstance(error, Failure) else ""
             frames = traceback.format_exc() if not detail else "".join(

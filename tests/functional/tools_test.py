@@ -85,9 +85,10 @@ class Checkout:
 def test_only_what_has_not_passed_on_these_sources_runs_again(t):
     checkout = Checkout(t)
     assert checkout.test(b="time.sleep(2); os.killpg(0, signal.SIGINT); time.sleep(60)") == (1, "ab"), checkout.done
-    assert checkout.test("--resume", b="assert False", c="raise Skip('no such device')") == (1, "bc"), checkout.done
+    assert checkout.test("--resume", b="assert False, 'too\\n few'", c="raise Skip('no such device')") == (1, "bc"), checkout.done
     assert "\nleft: functional/b\nleft: functional/c\n1 of 3 " in checkout.done.out, checkout.done
-    assert checkout.done.out.endswith("skipped: c.test_it: no such device\nfailed: b.test_it\n1 passed, 1 failed, 1 skipped\n"), checkout.done
+    assert checkout.done.out.endswith("skipped: c.test_it: no such device\nfailed: b.test_it\n  b.py:9: AssertionError: too few\n"
+                                      "1 passed, 1 failed, 1 skipped\n"), checkout.done
     assert [checkout.test(flag) for flag in ("--resume", "--left")] == [(0, "bc"), (0, "")], checkout.done
     terminated = checkout.test(a="assert False", b="os.kill(os.getsid(0), signal.SIGTERM); time.sleep(5)")
     assert [terminated, checkout.test("--resume")] == [(1, "ab"), (0, "ab")], "a failure or an interruption cancels an earlier pass"

@@ -13,6 +13,7 @@ from project import ROOT
 
 UNVERSIONED = "sources-without-git"
 REPORT = "tests/RESULTS.md"  # is no source, so it may be written during a run
+CAUSE_LENGTH_MAX = 500
 
 
 @dataclasses.dataclass
@@ -21,17 +22,23 @@ class Outcome:
     failed: list[str] = dataclasses.field(default_factory=list)
     skipped: list[str] = dataclasses.field(default_factory=list)  # each is "TEST: REASON"
     lacks_peer: bool = False  # a test was skipped for a download that may work next time
+    causes: dict[str, str] = dataclasses.field(default_factory=dict)  # by the name of a failed test
 
     @property
     def is_pass(self) -> bool:
         """A file whose tests were all skipped has not passed."""
         return self.passed > 0 and not self.failed and not self.lacks_peer
 
+    def fail(self, name: str, cause: str) -> None:
+        self.failed.append(name)
+        self.causes[name] = " ".join(cause.split())[:CAUSE_LENGTH_MAX]
+
     def add(self, other: "Outcome") -> None:
         self.passed += other.passed
         self.failed += other.failed
         self.skipped += other.skipped
         self.lacks_peer |= other.lacks_peer
+        self.causes |= other.causes
 
     def write(self, file: Path) -> None:
         file.write_text(json.dumps(dataclasses.asdict(self)))
@@ -45,7 +52,9 @@ class Outcome:
             return None
 
     def report(self) -> str:
-        return "\n".join([*(f"skipped: {each}" for each in self.skipped), *(f"failed: {each}" for each in self.failed),
+        """It repeats the causes, because a CI service may keep only the end of the output."""
+        failures = [f"failed: {name}" + (f"\n  {cause}" if (cause := self.causes.get(name)) else "") for name in self.failed]
+        return "\n".join([*(f"skipped: {each}" for each in self.skipped), *failures,
                           f"{self.passed} passed, {len(self.failed)} failed, {len(self.skipped)} skipped"])
 
 

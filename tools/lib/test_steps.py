@@ -68,6 +68,15 @@ def program_step(path: str, *arguments: str) -> Step:
     return Step(title, lambda: outcome_of(title, execute(command)), command=command)
 
 
+def first_failure(report: Path) -> str:
+    """From a GoogleTest program's report. A program that has crashed leaves none, or a part of one."""
+    try:
+        cases = ElementTree.parse(report).iter("testcase")
+    except (OSError, ElementTree.ParseError):
+        return ""
+    return next((f"{case.get('classname')}.{case.get('name')}: {text}" for case in cases if (text := case.findtext("failure"))), "")
+
+
 def count_ctest(reports: Path) -> Outcome:
     """A GoogleTest program that passes counts by its tests, of which some may have been skipped."""
     outcome = Outcome()
@@ -77,7 +86,7 @@ def count_ctest(reports: Path) -> Outcome:
             outcome.skipped.append(f"{name}: {' '.join(program.findtext('system-out', '').split())}")
             outcome.lacks_peer = True
         elif program.get("status") != "run" or program.find("failure") is not None:
-            outcome.failed.append(name)
+            outcome.fail(name, first_failure(reports / f"{name}.xml"))
         elif not (reports / f"{name}.xml").exists():
             outcome.passed += 1
         else:
