@@ -6,6 +6,7 @@ import os
 import random
 
 from disk_damage import Victim, flip, overwrite, wal_end
+from live_files import files_below
 from managed_lab import Place
 
 import drills
@@ -19,7 +20,7 @@ def choose_file(victim, draw):
     """Half of the damage hits the databases."""
     files = [victim.etcd / name for name in ("raft.db", "raft.db-wal", "state.db")]
     if draw.random() < 0.5:
-        files = sorted(each for each in victim.machine.data.rglob("*") if each.is_file() and "damaged" not in str(each))
+        files = [each for each in files_below(victim.machine.data) if "damaged" not in str(each)]
     return draw.choice([each for each in files if each.stat().st_size > 0])
 
 

@@ -4,6 +4,7 @@ import shutil
 
 from console_client import Console, verified_certificate
 from harness import run
+from live_files import files_named
 from local_ca import FAST_CHECKS, authority, have_it, is_trusted, key_in_kit, problems
 from machine_kubelets import allow_kubelets, cgroup_root
 from managed_lab import Place
@@ -73,7 +74,7 @@ def test_a_replacement_reaches_a_board_that_was_off(t):
     lab.until("the failed renewal is a problem", lambda: "ConsoleCertificateNotRenewed" in problems(lab))
     obstacle.rmdir()
     lab.until("it is over", lambda: "ConsoleCertificateNotRenewed" not in problems(lab))
-    assert have_it(lab, 1, 2, 3) and not list(lab.boards[3].data.rglob("local-ca*"))
+    assert have_it(lab, 1, 2, 3) and not files_named(lab.boards[3].data, "local-ca*")
     assert not any(board.get("console", {}).get("kitSaved") for board in lab.status()["boards"])
     for name in (lab.address(1), "tripod.local"):
         assert is_trusted(lab.address(1), name, authority(lab)) and not is_trusted(lab.address(1), name, lab.stolen)

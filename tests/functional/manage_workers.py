@@ -7,6 +7,7 @@ import ssl
 import urllib.request
 
 from harness import Api, run
+from live_files import files_containing, files_named
 from machine_kubelets import allow_kubelets, cgroup_root
 from managed_lab import Place
 
@@ -55,7 +56,7 @@ def test_adopt_proposes_workers_and_takes_a_witness(t):
 
 def test_a_worker_has_no_key_but_its_own(t):
     lab, worker = t.cluster, t.cluster.boards[3]
-    keys = [path.name for path in (worker.data / "pki").rglob("*") if path.is_file() and b"PRIVATE KEY" in path.read_bytes()]
+    keys = [path.name for path in files_containing(worker.data / "pki", "PRIVATE KEY")]
     assert keys == ["worker.key"], keys
     api = as_worker(t, 4)
     assert api.request("GET", "/tripod/v1/workers/board-4")[0] == api.request("GET", "/api/v1/services")[0] == 200
@@ -79,7 +80,7 @@ def test_a_worker_that_poses_as_a_member_gets_no_keys(t):
     t.cleanups.callback(worker.settings.write_text, settings)
     worker.settings.write_text(lab.boards[0].settings.read_text())
     lab.refused("is a worker, and these are the settings of a member", "certs", "rotate", "--yes")
-    assert roles(lab) == ROLES and not list(worker.data.rglob("ca.key"))
+    assert roles(lab) == ROLES and not files_named(worker.data, "ca.key")
     worker.settings.write_text(settings.replace(f"node-ip = {lab.address(4)}", f"node-ip = {lab.subnet}.10"))
     lab.refused("a worker keeps the name and the address", "board", "replace", "board-4", "--yes")
 
@@ -159,7 +160,7 @@ def test_a_worker_follows_the_virtual_ip_and_new_authorities(t):
     lab.tripod("certs", "rotate", "--yes")
     lab.tripod("certs", "rotate", "--finish", "--yes")
     lab.check_data(MEMBERS)
-    assert not list(lab.boards[3].data.rglob("ca.key"))
+    assert not files_named(lab.boards[3].data, "ca.key")
 
 
 def test_a_worker_renews_its_certificate_and_connects_anew(t):

@@ -6,6 +6,7 @@ from pathlib import Path
 import image_files
 from certificate_builder import openssl
 from harness import run
+from live_files import files_containing
 from pod_features import restart_server
 from pod_lab import Boards, apply, busybox_image, fresh_namespace, pod, status, wait_phase
 from pod_signer import BUNDLES, SIGNER, Signer, bundle, outcome, requests_in
@@ -117,7 +118,7 @@ def test_two_pods_know_each_other_by_their_certificates(t):
     t.eventually("a client without one is refused", lambda: "certificate required" in connect(t, namespace, address, flags="").err)
     own = read(t, namespace, "server", "/keys/own.pem")
     assert own.startswith("-----BEGIN PRIVATE KEY-----"), own[:40]
-    assert not [path for path in t.cluster.board(1).data.rglob("*") if path.is_file() and own.splitlines()[2].encode() in path.read_bytes()]
+    assert files_containing(t.cluster.board(1).data, "shop.example.com") and not files_containing(t.cluster.board(1).data, own.splitlines()[2])
     restart_server(t)
     apply(t, namespace, mounting("later", keys=[certificate()]))
     wait_phase(t, namespace, "later", "Running")

@@ -8,6 +8,7 @@ import stat
 import time
 
 from harness import Failure, run, wait_for
+from live_files import files_named
 from tripod_cluster import BALANCER_PORT, METRICS_PORT, render_ini
 
 LONG = True
@@ -201,7 +202,7 @@ def test_a_board_joins(t):
     for key in own.glob("*.key"):
         assert stat.S_IMODE(key.stat().st_mode) == 0o600, key
         assert key.read_text() != (t.cluster.pki / "board-4" / key.name).read_text()
-    assert not list(board.data.rglob("*ca.key"))
+    assert not files_named(board.data, "*ca.key")
     # The balancer's address is among the names, so that it may be one of its backends.
     said = run(["openssl", "x509", "-noout", "-ext", "subjectAltName", "-in", own / "apiserver.crt"]).out
     assert t.cluster.board(1).address in said and board.address in said and "kubernetes.default.svc" in said, said

@@ -5,6 +5,7 @@ import json
 import time
 
 from harness import ROOT, run
+from live_files import files_containing
 
 LONG = True
 CLUSTER = False  # it needs its keys before it starts
@@ -51,8 +52,7 @@ def begin(t):
 
 def files_with(folders, text):
     """Also in pages that were freed, and in both logs of SQLite."""
-    files = [path for folder in folders for path in ([folder] if folder.is_file() else sorted(folder.rglob("*")))]
-    return [path for path in files if path.is_file() and text.encode() in path.read_bytes()]
+    return [path for folder in folders for path in files_containing(folder, text)]
 
 
 def stored(t, namespace, name):
