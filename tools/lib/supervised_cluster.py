@@ -17,10 +17,10 @@ MANAGEMENT_PORT = 6445
 
 def children_of(pid: int) -> list[int]:
     children = []
-    for stat in Path("/proc").glob("[0-9]*/stat"):
+    for process in Path("/proc").glob("[0-9]*"):  # a pattern with /stat would raise for a process that has just ended
         with contextlib.suppress(OSError):
-            if int(stat.read_text().rpartition(") ")[2].split()[1]) == pid:
-                children.append(int(stat.parent.name))
+            if int((process / "stat").read_text().rpartition(") ")[2].split()[1]) == pid:
+                children.append(int(process.name))
     return children
 
 
