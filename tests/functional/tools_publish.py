@@ -86,12 +86,26 @@ def test_nothing_is_published_without_a_licence_a_key_and_the_right_tag(t):
     repository = Repository(t)
     done = repository.step("check", "0.5.0")
     assert done.code == 1 and "no file LICENSE" in done.err and "RELEASE_KEY is not set" in done.err, done
+    (repository.root / "LICENSE").touch()
+    assert "or it is empty" in repository.step("check", "0.5.0", repository.old).err
     (repository.root / "LICENSE").write_text("A licence.\n")
     assert "expected the tag v0.5.0" in repository.step("check", "0.5.0", repository.old, GITHUB_REF_NAME="v0.5").err
     assert "RELEASE_KEY has no key" in repository.step("check", "0.5.0", RELEASE_KEY="release.key").err
     assert "no release yet" in repository.step("renew", "0.5.0").out
     assert repository.step("check", "0.5.0", repository.old).code == 0 and not repository.state()
     assert (repository.files.parent / "release.pub").read_bytes() == release_index.public_key(repository.old)
+
+
+def test_each_key_is_checked_before_the_build(t):
+    repository = Repository(t)
+    key, public = repository.old.read_text(), release_index.public_key(repository.old).decode()
+    ecparam, p384 = (run(["openssl", "ecparam", "-genkey", "-name", curve]).out for curve in ("prime256v1", "secp384r1"))
+    for good in (key.replace("\n", "\r\n"), ecparam + key):
+        assert (done := repository.step("check", "0.5.0", RELEASE_KEY=good)).code == 0, done
+    for bad, reason in ((key[30:] + key, "incomplete key"), (key + key[:-30], "incomplete key"), (9 * key, "at most 8"),
+                        (public, "key 1 of RELEASE_KEY is not a private key"), (key + p384, "key 2 of RELEASE_KEY")):
+        assert reason in (done := repository.step("check", "0.5.0", RELEASE_KEY=bad)).err, done
+    assert "treat it as stolen" in repository.step("check", "0.5.0", repository.old, FORMER_PUBLIC_KEY=key).err
 
 
 def test_a_release_stays_a_draft_until_it_has_all_files(t):

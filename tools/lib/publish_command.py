@@ -68,16 +68,26 @@ def asset_sizes(tag: str) -> dict[str, int]:
     return {each["name"]: each["size"] for each in json.loads(gh_release("view", tag, "--json", "assets"))["assets"]}
 
 
-def key_files(name: str, scratch: Path) -> list[Path]:
+def key_files(name: str, scratch: Path, is_public: bool = False) -> list[Path]:
     """One for each PEM block of that variable."""
-    blocks = re.findall(r"(?s)-----BEGIN [A-Z ]*KEY-----.*?-----END [A-Z ]*KEY-----", os.environ.get(name, ""))
-    if os.environ.get(name, "").strip() and not blocks:
+    text = os.environ.get(name, "")
+    blocks = re.findall(r"(?s)-----BEGIN [A-Z ]*KEY-----.*?-----END [A-Z ]*KEY-----", text)
+    if text.strip() and not blocks:
         raise PublishError(f"{name} has no key; expected the whole file, from -----BEGIN to the end")
+    if len(re.findall(r"-(BEGIN|END) (?!EC PARAMETERS)", text)) != 2 * len(blocks):
+        raise PublishError(f"{name} has an incomplete key; expected each whole file, from -----BEGIN to the end")
+    if len(blocks) > release_index.KEYS_MAX:
+        raise PublishError(f"{name} has {len(blocks)} keys; expected at most {release_index.KEYS_MAX}")
     if any("ENCRYPTED" in block for block in blocks):
         raise PublishError(f"{name} has a key with a passphrase, for which a workflow cannot ask")
     files = [scratch / f"{name}.{number}" for number in range(1, len(blocks) + 1)]
-    for file, block in zip(files, blocks):
+    for number, (file, block) in enumerate(zip(files, blocks), 1):
         file.write_text(block + "\n")
+        try:
+            release_index.public_key(file, is_public)
+        except release_index.SigningError:
+            raise PublishError(f"key {number} of {name} is not a {'public' if is_public else 'private'} key on the curve P-256, "
+                               f"or has lost its line breaks; see {GUIDE}") from None
     return files
 
 
@@ -88,7 +98,9 @@ def signing_keys(scratch: Path) -> list[Path]:
 
 
 def former_keys(scratch: Path) -> list[bytes]:
-    return [release_index.public_key(file, is_public=True) for file in key_files("FORMER_PUBLIC_KEY", scratch)]
+    if "PRIVATE KEY" in os.environ.get("FORMER_PUBLIC_KEY", ""):
+        raise PublishError("FORMER_PUBLIC_KEY has a private key; expected release.pub. The workflow's log shows variables, so treat it as stolen")
+    return [release_index.public_key(file, is_public=True) for file in key_files("FORMER_PUBLIC_KEY", scratch, is_public=True)]
 
 
 def download_index(tag: str, scratch: Path) -> Path:
@@ -104,14 +116,14 @@ def checked_tag() -> str:
     if tag != wanted:
         raise PublishError(f"the tag is {tag}, but CMakeLists.txt has the version {project.version()}; expected the tag {wanted}")
     if project.licence_file() is None:
-        raise PublishError(f"there is no file LICENSE, and without a licence nobody may distribute the binaries; see {GUIDE}")
+        raise PublishError(f"there is no file LICENSE, or it is empty; without a licence, nobody may distribute the binaries; see {GUIDE}")
     return tag
 
 
 def check(scratch: Path) -> None:
     """Reports all that is missing at once."""
     missing = []
-    for step in (checked_tag, lambda: signing_keys(scratch)):
+    for step in (checked_tag, lambda: signing_keys(scratch), lambda: former_keys(scratch)):
         try:
             step()
         except PublishError as error:
