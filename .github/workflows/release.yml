@@ -2,7 +2,8 @@
 name: Release
 on:
   push:
-    tags: ["v*"]
+    # A tag such as 0.5.0 starts the workflow too, so that the owner gets an error.
+    tags: ["v*", "V*", "[0-9]*"]
   # This only renews the index of the latest release. With a schedule, GitHub would turn the whole workflow off after 60 idle days.
   workflow_dispatch:
 permissions:

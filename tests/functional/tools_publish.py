@@ -1,5 +1,6 @@
 """Signing, renewing and publishing, with small files in place of a build, and a folder in place of GitHub. The tests build on each other."""
 
+import fnmatch
 import json
 import os
 import re
@@ -25,14 +26,18 @@ if verb == "list":
 tag, files = words[0], [word for word in words if word.startswith("/") and Path(word).is_file()]
 if verb == "create":
     (host / tag).mkdir()
+    (host / f"{tag}.notes").write_text(words[words.index("--notes") + 1])
     state[tag] = "draft"
 if verb in ("create", "upload"):
     for file in files[int(os.environ.get("MOCK_LOST", 0)):]:
         shutil.copy(file, host / tag)
 if verb == "delete":
     shutil.rmtree(host / tag)
+    del state[tag]
 if verb == "view":
-    print(json.dumps({"assets": [{"name": file.name, "size": file.stat().st_size} for file in (host / tag).iterdir()]}))
+    sizes = {file.name: file.stat().st_size for file in (host / tag).iterdir()}
+    assets = [{"name": name, "size": size, "state": "uploaded" if size else "starter"} for name, size in sizes.items()]
+    print(json.dumps({"assets": assets, "body": (host / f"{tag}.notes").read_text()}))
 if verb == "edit":
     state = dict.fromkeys(state, "published") | {tag: "latest"}
 if verb == "download":
@@ -55,8 +60,17 @@ class Repository:
         (self.host / "gh").write_text(GH)
         (self.host / "gh").chmod(0o755)
         new_key(self.old), new_key(self.new)
+        self.git("init")
+        self.git("remote", "add", "origin", self.root)
+        for message in ("first", "second"):
+            self.git("commit", "--allow-empty", "-m", message)
 
-    def step(self, name, version, *keys, **more):
+    def git(self, *words):
+        run(["git", "-C", self.root, "-c", "user.name=Owner", "-c", "user.email=owner@example.org", *words],
+            env={"PATH": os.environ["PATH"], "GIT_CONFIG_GLOBAL": os.devnull})
+
+    def step(self, name, version, *keys, tagged="HEAD", **more):
+        self.git("tag", "--force", "-m", "A release.", f"v{version}", tagged)
         (self.root / "CMakeLists.txt").write_text(f"project(tripod VERSION {version} LANGUAGES CXX)")
         return run([self.root / "tools/publish", name], check=False, env={
             "PATH": f"{self.host}:{os.environ['PATH']}", "MOCK_HOST": str(self.host), "GITHUB_SERVER_URL": "https://example.org",
@@ -77,6 +91,14 @@ class Repository:
 
     def state(self):
         return json.loads((self.host / "state").read_text())
+
+    def set_state(self, state):
+        (self.host / "state").write_text(json.dumps(state))
+
+    def make_by_hand(self, tag, kind):
+        (self.host / tag).mkdir(exist_ok=True)
+        (self.host / f"{tag}.notes").write_text("The owner's text.")
+        self.set_state({name: "published" if old == kind == "latest" else old for name, old in self.state().items()} | {tag: kind})
 
     def index(self, version, key):
         return Index.read_signed(self.host / f"v{version}" / INDEX, [release_index.public_key(key)])
@@ -148,8 +170,9 @@ def test_a_renewal_changes_only_the_dates_and_signs_no_forgery(t):
     for forged in (good.replace("example.org", "example.net"), re.sub("signature .*\n", "", good)):
         file.write_text(forged)
         assert repository.step("renew", "0.8.0", repository.new).code == 1 and file.read_text() == forged
-    file.unlink()  # as after an upload that failed
-    assert repository.step("renew", "0.8.0", repository.new).code == 0 and repository.index("0.7.0", repository.new).lines[3:] == before.lines[3:]
+    for fail_upload in (file.unlink, lambda: file.write_text("")):
+        fail_upload()
+        assert repository.step("renew", "0.8.0", repository.new).code == 0 and repository.index("0.7.0", repository.new).lines[3:] == before.lines[3:]
 
 
 def test_a_lost_key_must_be_named(t):
@@ -157,3 +180,36 @@ def test_a_lost_key_must_be_named(t):
     assert "former key" in repository.publish("0.8.0", third).err
     assert repository.publish("0.8.0", third, FORMER_PUBLIC_KEY=release_index.public_key(repository.new).decode()).code == 0
     assert len(repository.index("0.8.0", third).with_names("earlier")) == 3
+
+
+def test_a_release_that_was_made_by_hand_is_kept_and_blocks_only_its_own_tag(t):
+    repository, key = Repository(t), t.folder / "third.key"
+    for kind in ("draft", "latest"):
+        repository.make_by_hand("v0.8.1", kind)
+        assert "gh release delete v0.8.1" in repository.publish("0.8.1", key).err and repository.state()["v0.8.1"] == kind
+        assert (repository.host / "v0.8.1.notes").read_text() == "The owner's text."
+    assert "made by hand" in repository.step("renew", "0.8.1", key).err
+    assert "lists 0.5.1, 0.6.1, 0.7.0" in repository.publish("0.8.2", key).out
+
+
+def test_the_previous_release_is_the_highest_version_whatever_its_label(t):
+    repository, key = Repository(t), t.folder / "third.key"
+    pre_releases = dict.fromkeys(repository.state(), "published")
+    repository.set_state(pre_releases | {"v0.7.0": "latest"})
+    assert "the previous release, 0.8.2" in repository.step("check", "0.7.1", key).err
+    repository.set_state(pre_releases)
+    assert "gh release edit v0.8.2" in repository.step("renew", "0.9.0", key).err
+    assert "lists 0.5.1, 0.6.1, 0.7.0, 0.8.2" in repository.publish("0.9.0", key).out
+    (public := repository.host / "v0.9.0/release.pub").rename(t.folder / "moved")
+    assert "v0.9.0 has lost its file release.pub" in repository.step("renew", "0.9.0", key).err
+    (t.folder / "moved").rename(public)
+
+
+def test_a_run_publishes_nothing_after_its_tag_has_moved(t):
+    repository = Repository(t)
+    assert "has been moved" in repository.publish("0.9.1", t.folder / "third.key", tagged="HEAD^").err and "v0.9.1" not in repository.state()
+
+
+def test_a_misspelt_tag_starts_the_workflow(t):
+    patterns = json.loads(re.findall(r"tags: (.*)", (ROOT / ".github/workflows/release.yml").read_text())[0])
+    assert all(any(fnmatch.fnmatchcase(tag, pattern) for pattern in patterns) for tag in ("v0.5.0", "0.5.0", "V0.5.0", "v0.5.0-rc1"))

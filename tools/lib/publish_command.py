@@ -21,6 +21,7 @@ from release_index import INDEX, PUBLIC_KEY, Index
 FOLDER = project.ROOT / "build/publish"
 FILES = FOLDER / "files"
 INDEX_COPY = "release-index.copy.txt"  # replacing a file deletes it first, and the upload may then fail
+INDEX_FILES = (INDEX, INDEX_COPY, PUBLIC_KEY)
 GUIDE = "docs/project/publishing.md"
 NOTES = """\
 | to | use |
@@ -51,13 +52,21 @@ def repository_url() -> str:
     return f"{variable('GITHUB_SERVER_URL')}/{variable('GITHUB_REPOSITORY')}"
 
 
-def gh_release(*arguments: str | Path) -> str:
+def output_of(*command: str | Path) -> str:
     environment = {name: value for name, value in os.environ.items() if name != "RELEASE_KEY"}
-    return subprocess.check_output(["gh", "release", *arguments, "--repo", variable("GITHUB_REPOSITORY")], text=True, env=environment)
+    return subprocess.check_output(command, text=True, env=environment)
+
+
+def gh_release(*arguments: str | Path) -> str:
+    return output_of("gh", "release", *arguments, "--repo", variable("GITHUB_REPOSITORY"))
 
 
 def releases() -> list[dict[str, str | bool]]:
     return list(json.loads(gh_release("list", "--limit", "1000", "--json", "tagName,isDraft,isLatest")))
+
+
+def published_tags() -> list[str]:
+    return [str(each["tagName"]) for each in releases() if not each["isDraft"]]
 
 
 def latest_tag() -> str | None:
@@ -65,7 +74,24 @@ def latest_tag() -> str | None:
 
 
 def asset_sizes(tag: str) -> dict[str, int]:
-    return {each["name"]: each["size"] for each in json.loads(gh_release("view", tag, "--json", "assets"))["assets"]}
+    """An upload that fails may leave an asset in another state, which has no content."""
+    assets = json.loads(gh_release("view", tag, "--json", "assets"))["assets"]
+    return {each["name"]: each["size"] for each in assets if each["state"] == "uploaded"}
+
+
+def is_made_by_hand(tag: str) -> bool:
+    return asset_sizes(tag).keys().isdisjoint(INDEX_FILES)
+
+
+def previous_tag() -> str | None:
+    """The highest version. GitHub's label "latest" does not tell, because the owner can move it or mark a release as a pre-release."""
+    tags = [tag for tag in published_tags() if re.fullmatch(r"v\d+\.\d+\.\d+", tag)]
+    tags.sort(key=lambda tag: release_index.numbers_of(tag[1:]), reverse=True)
+    return next((tag for tag in tags if not is_made_by_hand(tag)), None)
+
+
+def advice_to_delete(tag: str) -> str:
+    return f"save its text and files, run `gh release delete {tag}`, which keeps the tag, and re-run the failed job"
 
 
 def key_files(name: str, scratch: Path, is_public: bool = False) -> list[Path]:
@@ -104,9 +130,11 @@ def former_keys(scratch: Path) -> list[bytes]:
 
 
 def download_index(tag: str, scratch: Path) -> Path:
-    folder = scratch / "latest"
-    gh_release("download", tag, "--pattern", INDEX, "--pattern", INDEX_COPY, "--pattern", PUBLIC_KEY, "--dir", folder)
-    if not (folder / INDEX).exists() and (folder / INDEX_COPY).exists():
+    folder, names = scratch / tag, asset_sizes(tag).keys() & INDEX_FILES
+    if PUBLIC_KEY not in names or names == {PUBLIC_KEY}:
+        raise PublishError(f"the release {tag} has lost its file {INDEX if PUBLIC_KEY in names else PUBLIC_KEY}; upload it again")
+    gh_release("download", tag, *(word for name in sorted(names) for word in ("--pattern", name)), "--dir", folder)
+    if INDEX not in names:
         shutil.copyfile(folder / INDEX_COPY, folder / INDEX)
     return folder / INDEX
 
@@ -120,8 +148,15 @@ def checked_tag() -> str:
     return tag
 
 
-def check(scratch: Path) -> None:
-    """Reports all that is missing at once."""
+def check_commit(tag: str) -> None:
+    """A run keeps its commit, also if the owner moves the tag during the build or before a re-run."""
+    commit = output_of("git", "-C", project.ROOT, "rev-parse", "HEAD").strip()
+    if commit not in output_of("git", "-C", project.ROOT, "ls-remote", "origin", f"refs/tags/{tag}", f"refs/tags/{tag}^{{}}").split():
+        raise PublishError(f"the tag {tag} has been moved or deleted, so this run's commit {commit[:8]} is not published")
+
+
+def check(scratch: Path) -> Path | None:
+    """Reports all that is missing at once. Returns the index of the previous release."""
     missing = []
     for step in (checked_tag, lambda: signing_keys(scratch), lambda: former_keys(scratch)):
         try:
@@ -131,12 +166,17 @@ def check(scratch: Path) -> None:
     if missing:
         raise PublishError("\n  ".join(["nothing is published:", *missing]))
     tag, keys = checked_tag(), [release_index.public_key(key) for key in signing_keys(scratch)]
-    if any(each["tagName"] == tag and not each["isDraft"] for each in releases()):
+    check_commit(tag)
+    if tag in published_tags():
+        if is_made_by_hand(tag):
+            raise PublishError(f"the release {tag} was made by hand, but the workflow must make it; {advice_to_delete(tag)}")
         raise PublishError(f"{tag} is published already; raise the version in CMakeLists.txt, and push a new tag")
-    if latest := latest_tag():
-        release_index.earlier_lines(Index.read_signed(download_index(latest, scratch), [*keys, *former_keys(scratch)]), project.version())
+    previous = download_index(before, scratch) if (before := previous_tag()) else None
+    if previous:
+        release_index.earlier_lines(Index.read_signed(previous, [*keys, *former_keys(scratch)]), project.version())
     FOLDER.mkdir(parents=True, exist_ok=True)
     (FOLDER / PUBLIC_KEY).write_bytes(keys[0])
+    return previous
 
 
 def build(flags: list[str]) -> None:
@@ -144,18 +184,23 @@ def build(flags: list[str]) -> None:
                     "--url", f"{repository_url()}/releases/download/{checked_tag()}", *flags], check=True)
 
 
+def delete_failed_draft(tag: str, notes: str) -> None:
+    """The step `check` cannot do this, because only a token that may write sees drafts."""
+    for _ in (each for each in releases() if each["tagName"] == tag and each["isDraft"]):
+        if json.loads(gh_release("view", tag, "--json", "body"))["body"].split() != notes.split():
+            raise PublishError(f"{tag} has a draft that was written by hand; {advice_to_delete(tag)}")
+        gh_release("delete", tag, "--yes")
+
+
 def release(scratch: Path) -> None:
     """The files go into a draft, so that the channel changes in one step."""
-    check(scratch)
-    tag, latest = checked_tag(), latest_tag()
-    index = release_index.sign(FILES, signing_keys(scratch), previous=scratch / "latest" / INDEX if latest else None,
-                               former_keys=former_keys(scratch))
+    previous, tag = check(scratch), checked_tag()
+    index = release_index.sign(FILES, signing_keys(scratch), previous=previous, former_keys=former_keys(scratch))
     if index.field("version") != project.version():
         raise PublishError(f"{FILES} has the release {index.field('version')}; expected {project.version()}")
-    if any(each["tagName"] == tag and each["isDraft"] for each in releases()):
-        gh_release("delete", tag, "--yes")  # left by an attempt that failed
     notes = NOTES.format(version=project.version(), channel=f"{repository_url()}/releases/latest/download", imager=imager_list.FIXED_NAME,
                          manual=f"{repository_url()}/blob/{tag}/docs")
+    delete_failed_draft(tag, notes)
     gh_release("create", tag, "--draft", "--verify-tag", "--title", f"tripod {project.version()}", "--notes", notes, *sorted(FILES.iterdir()))
     uploaded = asset_sizes(tag)
     if lost := [file.name for file in sorted(FILES.iterdir()) if uploaded.get(file.name) != file.stat().st_size]:
@@ -166,8 +211,12 @@ def release(scratch: Path) -> None:
 
 def renew(scratch: Path) -> None:
     if (tag := latest_tag()) is None:
+        if before := previous_tag():
+            raise PublishError(f"no release is the latest, so boards find none; run `gh release edit {before} --prerelease=false --latest`")
         print("there is no release yet, so nothing is renewed")
         return
+    if is_made_by_hand(tag):
+        raise PublishError(f"the latest release, {tag}, was made by hand, so boards find no index; {advice_to_delete(tag)}")
     file, has_index = download_index(tag, scratch), INDEX in asset_sizes(tag)
     if not Index.read(file).signatures:
         raise PublishError(f"the index of {tag} has lost its signatures")
