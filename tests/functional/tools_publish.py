@@ -148,6 +148,27 @@ def test_only_unchanged_files_are_signed_and_only_by_their_key(t):
         assert done.code == 1 and reason in done.err and not Index.read(repository.files / INDEX).signatures, done
 
 
+def test_sign_release_names_each_mistake_and_changes_nothing(t):
+    repository = Repository(t)
+    files, key = repository.files, repository.old
+
+    def refuses(reason, *words):
+        before, done = (files / INDEX).read_text(), run([ROOT / "tools/sign-release", *words], check=False)
+        assert done.code == 1 and reason in done.err and (files / INDEX).read_text() == before, done
+
+    repository.build("0.5.1", key)
+    refuses("expected the folder of a release", key, "--key", files)
+    refuses("this is a folder", files, "--key", files)
+    refuses("this is a folder", files, "--key", key, "--previous", repository.host / "v0.5.0")
+    refuses("it is not signed", files, "--key", key, "--previous", files / INDEX)
+    refuses("expected the URL", files, "--key", key, "--url", "")
+    refuses("does not list old.key", files, "--key", shutil.copy(key, files))
+    (files / key.name).unlink()
+    run([ROOT / "tools/sign-release", files, "--key", key])
+    (files / "tripod-0.5.1-pi.img.xz").write_text("of another build")
+    refuses("boards would refuse them", files, "--key", key)
+
+
 def test_the_index_lists_the_last_release_of_each_earlier_minor_version(t):
     repository = Repository(t)
     for version in ("0.7.0", "0.4.9"):

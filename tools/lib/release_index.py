@@ -34,6 +34,8 @@ class Fields:
 def public_key(key: Path, is_public: bool = False) -> bytes:
     """PEM. OpenSSL asks on the terminal if the key has a passphrase."""
     kind = "a public key" if is_public else "a private key"
+    if key.is_dir():
+        raise SigningError(f"{key}: expected {kind}, but this is a folder")
     if not key.is_file():
         raise SigningError(f"{key}: no such file; docs/project/publishing.md says how to make a key")
     done = subprocess.run(["openssl", "pkey", "-pubout", "-in", key, *["-pubin"] * is_public], capture_output=True)
@@ -95,6 +97,8 @@ class Index:
 
     @staticmethod
     def read(file: Path) -> "Index":
+        if file.is_dir():
+            raise SigningError(f"{file}: expected the file {INDEX}, but this is a folder")
         if not file.is_file():
             raise SigningError(f"{file}: no such file; tools/release writes it with --sign or --public-key")
         text, _, signatures = file.read_bytes().decode("ascii", "replace").partition(f"\n{SIGNATURE}")
@@ -106,6 +110,8 @@ class Index:
     @staticmethod
     def read_signed(file: Path, trusted: Sequence[bytes]) -> "Index":
         index = Index.read(file)
+        if not index.signatures:
+            raise SigningError(f"{file}: it is not signed; expected the index of a published release")
         text = "".join(f"{line}\n" for line in index.lines).encode()
         if not any(is_signature(each, text, key) for each in index.signatures for key in trusted):
             raise SigningError(f"{file}: it has been altered, or none of the keys has signed it; "
@@ -149,14 +155,20 @@ def check_files(folder: Path, index: Index) -> None:
     """Nothing vouches for an unsigned index but the files that it describes."""
     if not index.with_names("checksums") or index.with_names("checksums", "image") != file_lines(folder, index.field("version")):
         raise SigningError(f"{folder}: the index is not signed yet, and does not match the images and SHA256SUMS there")
-    for digest, _, name in (line.partition("  ") for line in (folder / "SHA256SUMS").read_text().splitlines()):
+    listed = [line.partition("  ") for line in (folder / "SHA256SUMS").read_text().splitlines()]
+    for digest, _, name in listed:
         if not (folder / name).is_file() or digest_of(folder / name) != digest:
             raise SigningError(f"{folder / name}: it is missing, or does not match SHA256SUMS")
+    known = {"SHA256SUMS", INDEX, f".{INDEX}", *(name for _, _, name in listed)}
+    if others := sorted(file.name for file in folder.iterdir() if file.name not in known):
+        raise SigningError(f"{folder}: SHA256SUMS does not list {', '.join(others)}; move that away, or it would be published with the release")
 
 
 def sign(folder: Path, keys: Sequence[Path], valid_days: int = VALID_DAYS, previous: Path | None = None, former_keys: Sequence[bytes] = (),
          url: str | None = None) -> Index:
     """Signs the index in `folder` for the first time, or renews it."""
+    if not folder.is_dir():
+        raise SigningError(f"{folder}: expected the folder of a release")
     own, index = [public_key(key) for key in keys], Index.read(folder / INDEX)
     if len(keys) > KEYS_MAX:
         raise SigningError(f"expected at most {KEYS_MAX} keys")
@@ -164,13 +176,15 @@ def sign(folder: Path, keys: Sequence[Path], valid_days: int = VALID_DAYS, previ
         raise SigningError(f"none of the keys belongs to {folder / PUBLIC_KEY}, so the boards of this release would refuse the index")
     if index.signatures:
         Index.read_signed(folder / INDEX, [*own, *former_keys])
+        if not set(file_lines(folder, index.field("version"))) <= set(index.lines):
+            raise SigningError(f"{folder}: the signed index does not match the images and SHA256SUMS there, so boards would refuse them")
     else:
         check_files(folder, index)
     now = int(time.time())
     fresh = [f"sequence {max(now, int(index.field('sequence')) + 1)}", f"expires {now + 86400 * valid_days}"]
     replaced = {"sequence", "expires", *(["url"] if url else []), *(["earlier", "earlier-image"] if previous else [])}
     lines = [FIRST_LINE, *fresh, *(line for line in index.lines[1:] if line.partition(" ")[0] not in replaced)]
-    if url:
+    if url is not None:
         lines.append(f"url {check_url(url)}")
     if previous:
         lines += earlier_lines(Index.read_signed(previous, [*own, *former_keys]), index.field("version"))
