@@ -134,8 +134,8 @@ Result<> fill_staged_copy(const Layout& layout, const std::string& kept,
   if (end > ::lseek(target.get(), 0, SEEK_END))
     return fail(ErrorCode::invalid, "those data are larger than the volume");
   for (std::uint64_t offset = metadata_bytes; std::cmp_less(offset, end);) {
-    const std::uint64_t size =
-        std::min<std::uint64_t>(1 << 20, static_cast<std::uint64_t>(end) - offset);
+    const auto size = static_cast<std::size_t>(
+        std::min<std::uint64_t>(1 << 20, static_cast<std::uint64_t>(end) - offset));
     const Bytes data = TRY(read_at(source.get(), offset, size));
     if (data.find_first_not_of('\0') != Bytes::npos) TRY(write_at(target.get(), offset, data));
     // Waits for the piece before this one: etcd's syncs must not queue behind many.
