@@ -118,7 +118,8 @@ def test_two_pods_know_each_other_by_their_certificates(t):
     t.eventually("a client without one is refused", lambda: "certificate required" in connect(t, namespace, address, flags="").err)
     own = read(t, namespace, "server", "/keys/own.pem")
     assert own.startswith("-----BEGIN PRIVATE KEY-----"), own[:40]
-    assert files_containing(t.cluster.board(1).data, "shop.example.com") and not files_containing(t.cluster.board(1).data, own.splitlines()[2])
+    assert files_containing(t.cluster.board(1).data, TLS_IMAGE), "the search must find what is on the disk"
+    assert not (found := files_containing(t.cluster.board(1).data, own.splitlines()[2])), found
     restart_server(t)
     apply(t, namespace, mounting("later", keys=[certificate()]))
     wait_phase(t, namespace, "later", "Running")
