@@ -5,6 +5,9 @@ import contextlib
 import browser
 import pod_lab
 import pod_machines
+import rest_mock
+from alert_receiver import Receiver
+from claim_folders import PASSPHRASE
 from console_client import PORT
 from console_page import PEERS, Owner
 from home_apps import NEWER_IMAGE, app_problems, apps, preferring, service, set_up, wait_ready, with_claim, workload
@@ -145,6 +148,28 @@ def test_the_remedies_of_problems(t):
     owner.visit("/applications")
     plan = carry_out(owner, "Delete the claim…")
     assert "no data are lost" in plan, plan
+    lab.until("no problem is left", lambda: not app_problems(lab))
+
+
+def test_servers_for_alerts_and_backups_move_out_of_the_cluster(t):
+    lab, owner, receiver = t.cluster, t.cluster.owner, Receiver(f"{t.cluster.subnet}.1")
+    t.cleanups.callback(receiver.shutdown)
+    alerts, backups = (apps(lab)[name]["addresses"][0] for name in ("app-0", "app-1"))
+    lab.tripod("config", "set", f"alerts.webhook=http://{alerts}/", f"backup.target=restic:rest:http://{backups}/lab",
+               f"backup.passphrase-file=@{t.write('passphrase', PASSPHRASE)}")
+    lab.until("both are problems", lambda: app_problems(lab).keys() == {"app-0", "app-1"})
+    in_problem(owner, "app-0", "Open the alerts")
+    owner.press("Change…")
+    owner.fill("Webhook URL", receiver.url)
+    owner.press("Send a test and save")
+    owner.finish()
+    assert receiver.alerts
+    in_problem(owner, "app-1", "Set up backups")
+    user, password = rest_mock.LOGIN.split(":")
+    for label, text in {"Server": f"http://{lab.subnet}.1:{rest_mock.PORT}", "User": user, "Password": password + browser.ENTER}.items():
+        owner.fill(label, text)
+    owner.wait_job()
+    lab.until("the new target has a backup", lambda: any("/snapshots/" in path for path in list(lab.store.files)))
     lab.until("no problem is left", lambda: not app_problems(lab))
 
 
