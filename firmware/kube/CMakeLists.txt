@@ -104,6 +104,6 @@ tripod_library(kube
     match/field_selector.cpp match/labels.cpp match/node_fit.cpp match/selector.cpp match/selector_parser.cpp
     values/cron.cpp values/json_path.cpp
     validation/pods/tolerated.cpp
-  DEPS tripod_cel tripod_kube_values tripod_json tripod_pki tripod_regex tripod_snappy tripod_os tripod_base)
+  DEPS tripod_cel tripod_kube_values tripod_json tripod_pki tripod_regex tripod_zlib tripod_os tripod_base)
 # Parameters in its neighbours would shadow its constants.
 set_source_files_properties(pods/pod_references.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

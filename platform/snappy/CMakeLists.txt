@@ -1,1 +1,1 @@
-tripod_library(snappy SOURCES compressible_text.cpp snappy.cpp DEPS tripod_base dep_snappy)
+tripod_library(snappy SOURCES snappy.cpp DEPS tripod_base dep_snappy)

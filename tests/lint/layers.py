@@ -24,6 +24,7 @@ PLATFORM = {
     "platform/ini": OS,
     "platform/dns": FLOW,
     "platform/snappy": BASE,
+    "platform/zlib": BASE,
     "platform/sqlite": OS,
     "platform/pki": OS | {"platform/tls"},
     "platform/tls": FLOW | {"platform/pki", "platform/quota"},
@@ -149,7 +150,7 @@ LIBRARIES = {
     "lzma": (r"lzma\.h", {"platform/archive"}),
     "zstd": (r"zstd\.h", {"platform/archive"}),
     "nftnl": (r"libnftnl/|libmnl/", {"platform/boards"}),
-    "zlib": (r"zlib\.h", {"platform/http", "platform/spdy"}),
+    "zlib": (r"zlib\.h", {"platform/http", "platform/spdy", "platform/zlib"}),
     "gtest": (r"gtest/|gmock/", set()),
 }
 

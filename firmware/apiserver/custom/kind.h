@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "firmware/apiserver/catalog/catalog.h"
-#include "platform/snappy/compressible_text.h"
+#include "platform/zlib/compressible_text.h"
 
 namespace tripod::apiserver::custom {
 

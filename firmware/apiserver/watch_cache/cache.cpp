@@ -94,6 +94,8 @@ Task<kube::Outcome<>> Cache::list(etcd::Revision at) {
         bytes += memory_of(*object);
         by_label.add(objects.emplace(suffix_of(kv.key), std::move(object)).first);
       }
+      // Compressing a whole page at once would block the loop for too long.
+      if (row_->cached_compressed) co_await async::sleep_for(ground_.world.clock, Duration::zero());
     }
     if (!page->more || page->kvs.empty()) break;
     request.key = page->kvs.back().key + '\0';

@@ -12,7 +12,7 @@
 #include "firmware/kube/match/labels.h"
 #include "firmware/kube/match/selector.h"
 #include "platform/base/bytes.h"
-#include "platform/snappy/compressible_text.h"
+#include "platform/zlib/compressible_text.h"
 
 namespace tripod::apiserver {
 

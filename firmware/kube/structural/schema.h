@@ -17,7 +17,7 @@
 
 #include "firmware/kube/schema/schema.h"
 #include "platform/json/json.h"
-#include "platform/snappy/compressible_text.h"
+#include "platform/zlib/compressible_text.h"
 
 namespace tripod::kube::cel {
 class RuleTree;

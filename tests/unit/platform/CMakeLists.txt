@@ -8,6 +8,7 @@ tripod_test(platform_async_test LABEL unit
 add_subdirectory(json)
 add_subdirectory(yaml)
 add_subdirectory(snappy)
+add_subdirectory(zlib)
 add_subdirectory(spdy)
 add_subdirectory(regex)
 add_subdirectory(websocket)

@@ -1,4 +1,4 @@
-#include "platform/snappy/compressible_text.h"
+#include "platform/zlib/compressible_text.h"
 
 #include <gtest/gtest.h>
 
