@@ -6,6 +6,7 @@
 // Loop thread only.
 
 #include "firmware/kubelet/probing/checker.h"
+#include "firmware/kubelet/probing/count.h"
 #include "firmware/kubelet/starter.h"
 #include "firmware/kubelet/status_writer.h"
 
@@ -84,7 +85,9 @@ class PodWorker {
   Task<void> forget_run(std::string container, std::string id, int latest_attempt);
   Task<void> begun(std::string container);
   enum class Probe : std::uint8_t { startup, readiness, liveness };
-  Task<void> probe(std::string container, std::string id, Probe which);
+  Task<void> probe(std::string container, std::string id, Probe which, ProbeTimes times);
+  Task<Result<>> probe_once(std::string container, std::string id, Probe which,
+                            Checker::Attempt* attempt);
   void begin_probes(const std::string& container);
   void heed(const std::string& container, Probe which, bool good);
   Task<Duration> say_goodbye(const Run* run, Duration grace);

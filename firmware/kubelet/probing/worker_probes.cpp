@@ -1,9 +1,10 @@
 // The part of PodWorker that runs postStart hooks and probes.
 
+#include <array>
 #include <format>
+#include <utility>
 
 #include "firmware/kubelet/pod_worker.h"
-#include "firmware/kubelet/probing/count.h"
 
 namespace tripod::kubelet {
 namespace {
@@ -12,6 +13,14 @@ constexpr Duration hook_patience = std::chrono::minutes(10);
 // The first readiness probe usually comes before the program listens. Kubernetes allows more
 // probes while a container is not ready, so the interval starts here and doubles up to the period.
 constexpr Duration first_readiness_retry = std::chrono::milliseconds(250);
+
+struct ProbeNames {
+  const char* field;
+  const char* title;
+};
+// In the order of PodWorker::Probe.
+constexpr std::array<ProbeNames, 3> probe_names{
+    {{"startupProbe", "Startup"}, {"readinessProbe", "Readiness"}, {"livenessProbe", "Liveness"}}};
 
 bool has_probe(const json::Value& container, std::string_view which) {
   return json::get_object(container, which) != nullptr;
@@ -50,29 +59,34 @@ void PodWorker::begin_probes(const std::string& container) {
   const Member* member = find_member(members, container);
   if (member == nullptr) return;
   const std::string& id = view_.containers[container].latest->id;
-  for (auto [which, field] :
-       {std::pair(Probe::startup, "startupProbe"), std::pair(Probe::readiness, "readinessProbe"),
-        std::pair(Probe::liveness, "livenessProbe")}) {
+  for (const Probe which : {Probe::startup, Probe::readiness, Probe::liveness}) {
     if (which == Probe::startup && view_.of(container).started) continue;
-    if (has_probe(member->spec, field)) probing_->spawn(probe(container, id, which));
+    const char* field = probe_names[std::to_underlying(which)].field;
+    if (has_probe(member->spec, field))
+      probing_->spawn(probe(container, id, which, times_of(*json::find(member->spec, field))));
   }
 }
 
-Task<void> PodWorker::probe(std::string container, std::string id, Probe which) {
+/// Reads the pod anew each time, so that a sleeping probe keeps no outdated copy of it in memory.
+Task<Result<>> PodWorker::probe_once(std::string container, std::string id, Probe which,
+                                     Checker::Attempt* attempt) {
   const kube::ObjectPtr pod = pod_;
   const std::vector<Member> members = members_of(*pod);
   const Member* member = find_member(members, container);
-  const auto [field, name] = which == Probe::startup     ? std::pair("startupProbe", "Startup")
-                             : which == Probe::readiness ? std::pair("readinessProbe", "Readiness")
-                                                         : std::pair("livenessProbe", "Liveness");
-  const json::Value& wanted = *json::find(member->spec, field);
-  const ProbeTimes times = times_of(wanted);
+  const ProbeNames names = probe_names[std::to_underlying(which)];
+  const json::Value* wanted = member ? json::find(member->spec, names.field) : nullptr;
+  if (wanted == nullptr) co_return fail(ErrorCode::cancelled, "the probe was removed");
   const CheckedContainer checked{
       member->spec, commons_.container_folder(id), view_.ips.empty() ? "" : view_.ips.front(),
       false, [&](std::string_view warning) {
         commons_.note(*pod, container, kube::EventType::warning, "ProbeWarning",
-                      std::format("{} probe warning: {}", name, warning));
+                      std::format("{} probe warning: {}", names.title, warning));
       }};
+  co_return co_await checker_.check(wanted, &checked, times_of(*wanted).timeout, attempt);
+}
+
+Task<void> PodWorker::probe(std::string container, std::string id, Probe which, ProbeTimes times) {
+  const char* name = probe_names[std::to_underlying(which)].title;
   ProbeCount count(times);
   os::Clock& clock = commons_.world.clock;
   const auto lives = [&] {
@@ -91,12 +105,12 @@ Task<void> PodWorker::probe(std::string container, std::string id, Probe which) 
       continue;
     }
     Checker::Attempt attempt;
-    const auto good = co_await checker_.check(&wanted, &checked, times.timeout, &attempt);
+    const auto good = co_await probe_once(container, id, which, &attempt);
     if ((!good && good.error() == ErrorCode::cancelled) || !lives()) co_return;
     ++view_.containers[container].probes[{name, good.has_value()}];
     if (!good && !is_early) {
       commons_.note(
-          *pod, container, kube::EventType::warning, "Unhealthy",
+          *pod_, container, kube::EventType::warning, "Unhealthy",
           std::format("{} probe {}: {}", name,
                       attempt.is_inconclusive ? "errored and resulted in unknown state" : "failed",
                       good.error().message));
