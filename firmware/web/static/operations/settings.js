@@ -127,7 +127,11 @@ function boardField({perBoard, values}, names, chosen) {
  * @param {(present: string) => string} [propose] Makes the value that the form begins with.
  */
 export async function changeSetting(name, board, propose = (present) => present) {
-  const {boards} = settings.value && !settings.isStale ? settings.value : await settings.load();
+  // The last poll may have missed a board that was rebooting, or a change of a value.
+  const {boards} = await settings.load();
+  if (board && !boards.includes(board)) {
+    throw new FormError(`${board} does not answer. Try again when it is back.`);
+  }
   const setting = settingOf(name);
   const [field, chooser] = [box("stack"), boardField(setting, boards, board)];
   const list = chooser.querySelector("select");
