@@ -16,6 +16,7 @@ from console_client import PASSWORD, Console, plain_request
 from console_page import PEERS, Owner
 from emulated_boards import Options
 from harness import wait_for
+from home_apps import service
 from managed_cards import IMAGE, Cards
 
 CLUSTER, ON_REQUEST, TEST_SECONDS_MAX = False, True, 4200
@@ -112,6 +113,28 @@ def test_the_kubeconfig_deploys_an_application(t):
     lab.owner.look("workloads")
     assert lab.owner.page.evaluate("document.images.length") == 0
     lab.kubectl("delete", "event", "markup")
+
+
+def test_the_boards_get_a_name_server_outside_the_cluster(t):
+    lab, owner = t.cluster.lab, t.cluster.lab.owner
+    inside = lab.kubectl("create", "--validate=false", "-f-", "-o=jsonpath={.spec.clusterIP}",
+                         stdin=json.dumps(service("dns", 53, kind="ClusterIP", app="app"))).out
+    owner.change_setting("board.nameservers", inside, "board-4")
+    owner.press("Apply")
+    owner.finish()
+    owner.press("Overview")
+    owner.read(f"name server {inside} of board-4 runs in this cluster", "#problems")
+    owner.look("name-server")
+    owner.press("Add a name server outside the cluster to board-4…")
+    owner.read("Preview the change", "dialog")
+    assert (owner.value("value"), owner.value("board")) == (f"{inside},", "board-4")
+    owner.fill("Value", f"{inside},{lab.subnet}.3")
+    owner.press("Preview the change", "Apply")
+    owner.finish()
+    wanted = [f"{lab.subnet}.3"] * 3 + [f"{inside}, {lab.subnet}.3"]
+    owner.until("only that board has changed", lambda: [each["network"]["nameservers"] for each in status(lab)["boards"]] == wanted)
+    owner.until("the problem is gone", lambda: "4 of 4 boards ready" in (text := owner.text()) and "runs in this cluster" not in text)
+    lab.kubectl("delete", "service", "dns")
 
 
 def test_the_board_that_serves_the_page_dies_and_is_replaced(t):

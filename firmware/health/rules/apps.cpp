@@ -79,17 +79,36 @@ std::string impact_of_death(const ClusterFacts& facts, const protocol::AppReport
 }
 
 Problem dependency_problem(const HostedServer& server, const std::string& need,
-                           std::string_view consequence, Remedy remedy) {
+                           std::string_view consequence, std::vector<Remedy> remedies) {
   Problem problem{
       CheckId::circular_dependency,
       {.app = server.app},
       std::format("{} runs in this cluster{}; while it is down, {}", need,
                   server.app.empty() ? "" : ", as " + protocol::short_app_name(server.app),
                   consequence),
-      {std::move(remedy)}};
+      std::move(remedies)};
   if (!server.app.empty())
     problem.remedies.push_back(remedy::accept_dependency(server.app).after("or"));
   return problem;
+}
+
+/// The setting replaces a card's name servers and reboots it, so it is only for cards of `users`.
+std::vector<Remedy> name_server_remedies(const ClusterFacts& facts, const std::string& server,
+                                         const std::vector<const BoardFacts*>& users) {
+  const std::string advice = "add a name server outside the cluster";
+  const auto add_to = [&](const std::string& label, const std::string& board) {
+    return remedy::choose_setting("board.nameservers", server + ",IP", label, board);
+  };
+  const bool are_cards = std::ranges::all_of(users, &BoardFacts::is_card);
+  if (are_cards &&
+      std::ssize(users) == std::ranges::count(facts.boards, false, &BoardFacts::is_removed))
+    return {add_to(advice, "")};
+  std::vector<Remedy> remedies;
+  for (const BoardFacts* board : users) {
+    if (board->is_card()) remedies.push_back(add_to(advice + " to " + board->name, board->name));
+  }
+  if (!are_cards) remedies.push_back(remedy::advice(advice + " in the machines' network settings"));
+  return remedies;
 }
 
 /// A board is fine if one of its name servers is elsewhere.
@@ -114,11 +133,7 @@ void check_name_servers(const ClusterFacts& facts, const protocol::AppReport& re
     found.push_back(dependency_problem(
         *server, std::format("the name server {} of {}", server->host, join(names, ", ")),
         "no image can be pulled, perhaps not even its own",
-        boards.front()->is_card()
-            ? remedy::choose_setting("board.nameservers", server->host + ",IP",
-                                     "add a name server outside the cluster")
-            : remedy::advice("add a name server outside the cluster in the machines' network "
-                             "settings")));
+        name_server_remedies(facts, server->host, boards)));
   }
 }
 
@@ -129,17 +144,18 @@ void check_hosted_server(const HostedServer& server, Problems& found) {
     case HostedServer::Use::registry:
       return found.push_back(dependency_problem(
           server, "the registry " + server.host, "no board gets an image from it",
-          remedy::advice("keep those images in a registry outside the cluster")));
+          {remedy::advice("keep those images in a registry outside the cluster")}));
     case HostedServer::Use::alerts:
       return found.push_back(dependency_problem(
           server, std::format("the server for alerts, {},", server.host), "no alert says so",
-          remedy::choose_setting("alerts.webhook", "URL", "choose a server outside the cluster")));
+          {remedy::choose_setting("alerts.webhook", "URL",
+                                  "choose a server outside the cluster")}));
     case HostedServer::Use::backups:
       return found.push_back(
           dependency_problem(server, "the backup target " + server.host,
                              "nothing can be restored, and the backups are lost with the cluster",
-                             remedy::choose_setting("backup.target", "TARGET",
-                                                    "choose a target outside the cluster")));
+                             {remedy::choose_setting("backup.target", "TARGET",
+                                                     "choose a target outside the cluster")}));
   }
 }
 

@@ -278,6 +278,35 @@ TEST_F(ApplicationsTest, the_only_name_server_must_not_run_in_the_cluster) {
   EXPECT_THAT(found(), HasSubstr("shop/dns: the name server 10.0.0.1"));
 }
 
+TEST_F(ApplicationsTest, a_name_server_is_added_only_to_the_cards_that_need_one) {
+  set_pod("pihole", "", 1h);
+  set(kinds::services, "dns",
+      "spec: {selector: {app: pihole}, clusterIPs: [10.96.0.9], ports: [{port: 53}]}");
+  const auto remedies = [this] {
+    std::vector<std::string> texts;
+    for (const Problem& problem : scan()) {
+      if (problem.id != CheckId::circular_dependency) continue;
+      std::ranges::transform(problem.remedies, std::back_inserter(texts), &Remedy::text);
+    }
+    return texts;
+  };
+  const std::string command = "tripod config set board.nameservers=10.96.0.9,IP";
+  const auto accept = HasSubstr("tripod apps accept");
+  for (BoardFacts& board : facts.boards) {
+    board.status.model = "Raspberry Pi 4";
+    board.status.network.nameservers = "10.96.0.9";
+  }
+  EXPECT_THAT(remedies(), testing::ElementsAre(command, accept));
+  facts.boards[0].status.network.nameservers = "9.9.9.9";
+  facts.boards[3].status.network.nameservers = "9.9.9.9";
+  EXPECT_THAT(remedies(), testing::ElementsAre(command + " --board board-2",
+                                               command + " --board board-3", accept));
+  facts.boards[2].status.model.clear();
+  EXPECT_THAT(remedies(),
+              testing::ElementsAre(command + " --board board-2",
+                                   HasSubstr("in the machines' network settings"), accept));
+}
+
 TEST_F(ApplicationsTest, other_servers_are_found_by_name_address_and_port) {
   set_pod("all", "", 1h);
   set(kinds::nodes, "board-1", "status: {addresses: [{type: InternalIP, address: 10.0.0.1}]}");
