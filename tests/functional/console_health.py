@@ -95,9 +95,29 @@ def test_a_worker_has_trends_and_a_selftest(t) -> None:
     assert console.get("trends/board-4")["syncMilliseconds"][0] is None and console.request("GET", "/api/trends/board-9")[0] == 404
 
 
+def test_a_board_that_is_back_is_not_blamed_for_a_request_that_failed_when_it_died(t) -> None:
+    lab, console = t.cluster, t.cluster.console
+
+    def pause(number: int) -> None:
+        os.kill(pid := lab.boards[number - 1].pid(), signal.SIGSTOP)  # the supervisor, but not its server
+        t.cleanups.callback(os.kill, pid, signal.SIGCONT)
+    os.kill(lab.boards[3].pid(), signal.SIGSTOP)
+    assert prompt_status(console)["boards"][3]["late"]  # the request for its folders stays open
+    lab.cut_power(4)
+    lab.until("it is shown as dead", lambda: states(console.get("status"))[3] == "unreachable")
+    lab.power_on(4)
+    lab.until("it is back", lambda: states(lab.status())[3] == "ready")
+    pause(3)
+    with ThreadPoolExecutor(1) as pool:
+        status = pool.submit(console.get, "status")
+        time.sleep(1)  # board-4 tells its status, and the console waits for board-3 before it asks for the folders
+        pause(4)
+        assert not [each for each in status.result()["problems"] if each["id"] == "FactsMissing"], status.result()
+
+
 def test_slow_boards_are_not_dead(t) -> None:
     lab, console = t.cluster, t.cluster.console
-    assert states(console.get("status")) == ["ready"] * 4
+    lab.until("all boards are ready", lambda: states(console.get("status")) == ["ready"] * 4)
     for board in lab.boards[2:]:
         os.kill(board.pid(), signal.SIGSTOP)  # the supervisor, but not its server
         t.cleanups.callback(os.kill, board.pid(), signal.SIGCONT)

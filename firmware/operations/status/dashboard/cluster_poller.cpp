@@ -160,9 +160,11 @@ Task<Result<std::string>> ClusterPoller::add_details(const Context* context, Clu
     std::ranges::transform(listing->claims, std::back_inserter(paths), &Claim::path);
   std::vector<Board*> boards;
   for (Board& board : cluster->boards) {
+    PolledFolders& folders = folders_[board.host];
+    // A request that failed when the board went down says nothing about its disk.
+    if (!board.answers()) folders.last.reset();
     if (listing == nullptr || !board.answers()) continue;
     boards.push_back(&board);
-    PolledFolders& folders = folders_[board.host];
     requests.push_back(&folders);
     if (folders.is_open) continue;
     // An answer from before a claim was made would say that its folder is gone.
