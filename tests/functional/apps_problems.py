@@ -5,9 +5,11 @@ import socket
 import struct
 import threading
 import time
+from pathlib import Path
 
 import pod_lab
 from alert_receiver import Receiver
+from harness import run, wait_for
 from home_apps import app_problems, apps, cron_job, preferring, service, set_up, wait_ready, with_claim, workload
 from netlab import ip
 from pod_machines import Place, claim_object
@@ -36,13 +38,20 @@ def messages(lab):
                   for each in list(lab.receiver.alerts) if each["labels"]["alertname"] not in ("BuildOld", "NoBackup"))
 
 
+def shut_down(lab, machine):
+    """The service stops first, and releases its Leases. After a power cut, the controllers would pause for longer than PATIENCE."""
+    supervisor = run(["pgrep", "--ns", machine.pid(), "--nslist", "uts", "--oldest", "--full", "^/bin/tripod supervise"], check=False).out.strip()
+    wait_for("the service has stopped", lambda: not supervisor or not Path("/proc", supervisor).exists(), lab.timeout, 0.1)
+    lab.cut_power(machine.number)
+
+
 def reboot_all(lab):
     with lab.background("reboot", "--all") as rebooting:
         while rebooting.child.poll() is None:
             for machine in lab.boards:
                 if (machine.root / "asked").exists():
                     (machine.root / "asked").unlink()
-                    lab.cut_power(machine.number)
+                    shut_down(lab, machine)
                     lab.power_on(machine.number)
             time.sleep(0.2)
         assert rebooting.child.returncode == 0, rebooting.lines
@@ -68,7 +77,7 @@ def test_rollouts_jobs_and_a_rolling_reboot_are_quiet(t):
     reboot_all(lab)
     until = time.monotonic() + 3 * PATIENCE
     while time.monotonic() < until:
-        assert not app_problems(lab)
+        assert not (found := app_problems(lab)), found
         time.sleep(1)
     assert {each["id"] for each in lab.status()["problems"]} <= {"BuildOld", "NoBackup"}
     assert not messages(lab), messages(lab)
