@@ -84,7 +84,8 @@ class Lab:
             stack.enter_context(inside())
             stack.callback(self.remove_boards)
             ip("link", "set", "lo", "up")
-            ip("link", "add", self.tag, "type", "bridge")
+            # Without an address of its own, the bridge takes a port's, and changes it when a test unplugs that port.
+            ip("link", "add", self.tag, "address", "02:00:00:00:01:00", "type", "bridge")
             ip("address", "add", f"{self.subnet}.1/24", "dev", self.tag)
             ip("link", "set", self.tag, "up")
             for name, address, mac in zip(self.names, self.addresses, self.macs):
