@@ -29,6 +29,10 @@ bool is_muted(const json::Value& object) {
   return kube::annotation(object, protocol::mute_annotation) == "true";
 }
 
+bool has_no_node(AppTrouble trouble) {
+  return trouble == AppTrouble::no_pod || trouble == AppTrouble::pending;
+}
+
 std::optional<WallTime> transition_of(const json::Value& object, std::string_view type) {
   const json::Value* condition = kube::condition(object, type);
   return condition != nullptr ? kube::time_at(*condition, {"lastTransitionTime"}) : std::nullopt;
@@ -65,10 +69,16 @@ std::string WorkloadScan::add(const kube::Resource& resource, const json::Value&
   if (resource == kinds::pods) return add_pod(object);
   if (resource == kinds::jobs) return add_job(object);
   if (resource != kinds::nodes) return add_workload(resource, object);
-  nodes_[std::string(kube::name_of(object))] = {
-      kube::condition_status(object, "Ready") == "True",
-      transition_of(object, "Ready").value_or(WallTime())};
+  add_node(object);
   return {};
+}
+
+void WorkloadScan::add_node(const json::Value& object) {
+  const Node node{kube::condition_status(object, "Ready") == "True",
+                  transition_of(object, "Ready").value_or(WallTime())};
+  nodes_[std::string(kube::name_of(object))] = node;
+  is_draining_ |= json::get_bool(object, "spec", "unschedulable") &&
+                  (node.is_ready || now_ - node.since < failover_time_max);
 }
 
 std::string WorkloadScan::add_workload(const kube::Resource& resource, const json::Value& object) {
@@ -222,15 +232,29 @@ std::optional<TroubleRecord> WorkloadScan::record_of(const std::string& id, cons
   const bool is_down = app.ready == 0 && app.wanted > 0;
   const PodTrouble worst = app.worst.value_or(PodTrouble{AppTrouble::no_pod, app.refusal});
   if (!is_down && worst.trouble < AppTrouble::pending) return std::nullopt;
-  WallTime since = !app.worst ? now_ : is_down ? app.last_trouble : app.first_trouble;
-  const TroubleRecord* before = earlier(id);
-  const bool has_started = before != nullptr && before->trouble == AppTrouble::starting &&
-                           worst.trouble != AppTrouble::starting;
-  if (before != nullptr && !has_started) since = std::min(since, before->since);
-  const int factor = worst.trouble == AppTrouble::starting ? start_patience_factor : 1;
-  return TroubleRecord{worst.trouble, since, to_utf8(worst.cause.substr(0, cause_bytes_max)),
-                       worst.trouble == AppTrouble::runs_fail ||
-                           (!app.is_recovering && now_ - since >= factor * patience_)};
+  TroubleRecord record{.trouble = worst.trouble,
+                       .since = is_down ? app.last_trouble : app.first_trouble,
+                       .cause = to_utf8(worst.cause.substr(0, cause_bytes_max)),
+                       .waits_for_drain = is_draining_ && has_no_node(worst.trouble)};
+  if (!app.worst) record.since = now_;
+  if (const TroubleRecord* before = earlier(id)) continue_record(record, *before);
+  const bool may_take_long = record.trouble == AppTrouble::starting || record.waits_for_drain;
+  const Duration patience = patience_ * (may_take_long ? start_patience_factor : 1);
+  record.is_lasting = record.trouble == AppTrouble::runs_fail ||
+                      (!app.is_recovering && now_ - record.since >= patience);
+  return record;
+}
+
+/// The time starts anew when a pod has started, and when a drain is over.
+void WorkloadScan::continue_record(TroubleRecord& record, const TroubleRecord& before) const {
+  // A drain does not explain what was a problem before it.
+  if (before.is_lasting && !before.waits_for_drain) record.waits_for_drain = false;
+  record.drain_ended =
+      before.waits_for_drain && !record.waits_for_drain ? now_ : before.drain_ended;
+  const bool has_started =
+      before.trouble == AppTrouble::starting && record.trouble != AppTrouble::starting;
+  if (!has_started) record.since = std::min(record.since, before.since);
+  record.since = std::max(record.since, record.drain_ended);
 }
 
 TroubleHistory WorkloadScan::finish(protocol::AppReport& report) const {

@@ -16,6 +16,8 @@ struct TroubleRecord {
   WallTime since = {};
   std::string cause = {};
   bool is_lasting = false;
+  bool waits_for_drain = false;  // its pod is pending while a node is cordoned
+  WallTime drain_ended = {};
 };
 using TroubleHistory = std::map<std::string, TroubleRecord>;  // by the application's id
 
@@ -24,7 +26,8 @@ class WorkloadScan {
   /// In the order in which add() needs them.
   static std::span<const kube::Resource> resources();
 
-  /// Trouble is lasting after `patience`, and a start after five times as long.
+  /// Trouble is lasting after `patience`. A start, and a wait for a drained node, get five times
+  /// as long.
   WorkloadScan(WallTime now, Duration patience, TroubleHistory history);
 
   /// Returns the id of the application to which the object belongs; empty for none.
@@ -60,6 +63,7 @@ class WorkloadScan {
     bool is_scheduled = false;
   };
 
+  void add_node(const json::Value& object);
   std::string add_workload(const kube::Resource& resource, const json::Value& object);
   void add_cron_job(App& app, const std::string& id, const json::Value& object);
   std::string add_job(const json::Value& object);
@@ -68,6 +72,7 @@ class WorkloadScan {
   void add_batch_pod(App& app, const json::Value& pod, bool is_scheduled) const;
   /// Nothing if the application is well.
   std::optional<TroubleRecord> record_of(const std::string& id, const App& app) const;
+  void continue_record(TroubleRecord& record, const TroubleRecord& before) const;
   WallTime unready_since(const json::Value& pod) const;
   /// The node that was lost shortly before that time; empty if there is none.
   std::string node_lost_before(WallTime time, Duration tolerance) const;
@@ -77,6 +82,7 @@ class WorkloadScan {
   WallTime now_;
   Duration patience_;
   TroubleHistory history_;
+  bool is_draining_ = false;  // a cordoned node is ready, or may be rebooting
   std::map<std::string, Node, std::less<>> nodes_;
   std::map<std::string, App> apps_;
   std::map<std::string, Job, std::less<>> jobs_;                      // by uid

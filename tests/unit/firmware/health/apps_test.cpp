@@ -147,6 +147,32 @@ TEST_F(ApplicationsTest, a_pod_that_is_pending_or_missing_counts) {
   EXPECT_THAT(found(), HasSubstr("shop/quota: its controller has made no pod: full;"));
 }
 
+TEST_F(ApplicationsTest, a_pod_that_waited_for_a_drained_board_gets_time_to_start) {
+  set(kinds::nodes, "board-3", "spec: {unschedulable: true}");
+  set_pod("web", "state: {}", 14min, "");
+  set_pod("shop", "state: {}", 14min, "");
+  EXPECT_EQ(found(), "");
+  set(kinds::nodes, "board-3", "spec: {unschedulable: false}");
+  set_pod("web", "started: true, state: {running: {}}", 14min, "board-3");
+  EXPECT_EQ(found(), "");
+  now += 3min - 1s;
+  EXPECT_EQ(found(), "");
+  now += 1s;
+  EXPECT_EQ(scan().size(), 2U);
+}
+
+TEST_F(ApplicationsTest, a_cordon_hides_no_lasting_trouble) {
+  set_pod("huge", "state: {}", 4min, "");
+  EXPECT_THAT(found(), HasSubstr("shop/huge"));
+  set(kinds::nodes, "board-3", "spec: {unschedulable: true}");
+  set_pod("web", "state: {}", 15min, "");
+  set_pod("shop", crash_loop, 3min);
+  EXPECT_EQ(scan().size(), 3U);
+  history.clear();
+  set_node("board-3", "Unknown", 500h);
+  EXPECT_THAT(found(), HasSubstr("shop/huge"));
+}
+
 TEST_F(ApplicationsTest, stopped_muted_and_finished_ones_are_quiet) {
   set(kinds::deployments, "stopped", "spec: {replicas: 0}");
   set_pod("muted", crash_loop, 1h);
