@@ -240,21 +240,23 @@ std::optional<TroubleRecord> WorkloadScan::record_of(const std::string& id, cons
   if (const TroubleRecord* before = earlier(id)) continue_record(record, *before);
   const bool may_take_long = record.trouble == AppTrouble::starting || record.waits_for_drain;
   const Duration patience = patience_ * (may_take_long ? start_patience_factor : 1);
-  record.is_lasting = record.trouble == AppTrouble::runs_fail ||
-                      (!app.is_recovering && now_ - record.since >= patience);
+  const Duration age = now_ - std::max(record.since, record.drain_ended);
+  record.is_lasting =
+      record.trouble == AppTrouble::runs_fail || (!app.is_recovering && age >= patience);
   return record;
 }
 
-/// The time starts anew when a pod has started, and when a drain is over.
+/// The time starts anew when a pod has started, and when the last drain is over.
 void WorkloadScan::continue_record(TroubleRecord& record, const TroubleRecord& before) const {
-  // A drain does not explain what was a problem before it.
-  if (before.is_lasting && !before.waits_for_drain) record.waits_for_drain = false;
-  record.drain_ended =
-      before.waits_for_drain && !record.waits_for_drain ? now_ : before.drain_ended;
+  if (before.waits_for_drain) {
+    record.waits_for_drain = is_draining_ && record.trouble <= AppTrouble::pending;
+  } else if (before.is_lasting && before.trouble >= AppTrouble::no_pod) {
+    record.waits_for_drain = false;  // it was a problem before the drain
+  }
+  record.drain_ended = before.waits_for_drain && !is_draining_ ? now_ : before.drain_ended;
   const bool has_started =
       before.trouble == AppTrouble::starting && record.trouble != AppTrouble::starting;
   if (!has_started) record.since = std::min(record.since, before.since);
-  record.since = std::max(record.since, record.drain_ended);
 }
 
 TroubleHistory WorkloadScan::finish(protocol::AppReport& report) const {

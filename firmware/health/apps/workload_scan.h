@@ -16,7 +16,7 @@ struct TroubleRecord {
   WallTime since = {};
   std::string cause = {};
   bool is_lasting = false;
-  bool waits_for_drain = false;  // its pod is pending while a node is cordoned
+  bool waits_for_drain = false;  // its pod has been pending since a node was cordoned
   WallTime drain_ended = {};
 };
 using TroubleHistory = std::map<std::string, TroubleRecord>;  // by the application's id

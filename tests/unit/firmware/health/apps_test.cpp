@@ -173,6 +173,25 @@ TEST_F(ApplicationsTest, a_cordon_hides_no_lasting_trouble) {
   EXPECT_THAT(found(), HasSubstr("shop/huge"));
 }
 
+TEST_F(ApplicationsTest, a_pod_that_keeps_losing_its_board_beside_a_cordon_is_a_problem) {
+  set(kinds::nodes, "board-3", "spec: {unschedulable: true}");
+  for (int minute = 0; minute < 15; ++minute, now += 1min) {
+    set_pod("web", "started: true, state: {running: {}}", 0s, minute % 2 == 0 ? "" : "board-1");
+    EXPECT_EQ(found(), "") << minute;
+  }
+  EXPECT_THAT(found(), HasSubstr("shop/web"));
+}
+
+TEST_F(ApplicationsTest, a_shutdown_does_not_explain_the_crash_of_a_pod_that_it_moved) {
+  set(kinds::nodes, "board-3", "spec: {unschedulable: true}");
+  set_pod("web", "state: {}", 2min, "");
+  lose(3, 0s);
+  EXPECT_THAT(found(), testing::Not(HasSubstr("shop/web")));
+  now += 1min;
+  set_pod("web", crash_loop, 0s);
+  EXPECT_THAT(found(), HasSubstr("shop/web: its pod keeps crashing"));
+}
+
 TEST_F(ApplicationsTest, stopped_muted_and_finished_ones_are_quiet) {
   set(kinds::deployments, "stopped", "spec: {replicas: 0}");
   set_pod("muted", crash_loop, 1h);
