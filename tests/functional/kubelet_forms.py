@@ -5,7 +5,7 @@ from kubelet_tables import attaches, execs, forwards, lifecycles, probes, resour
 from kubelet_tables.node import OneNode
 
 PLACE = OneNode(is_original=False)
-LONG = True
+ALONE = True  # 200 containers start at once, and some of their probes have a timeout of one second
 
 
 def test_verdicts_on_exec_are_the_kubelets(t: Harness) -> None:

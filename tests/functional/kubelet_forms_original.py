@@ -5,7 +5,7 @@ from kubelet_tables import attaches, execs, forwards, lifecycles, probes, resour
 from kubelet_tables.node import OneNode
 
 PLACE = OneNode(is_original=True)
-SECONDS_MAX = 600
+ALONE, SECONDS_MAX = True, 600
 
 
 def test_recorded_verdicts_on_exec(t: Harness) -> None:
