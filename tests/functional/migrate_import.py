@@ -182,6 +182,8 @@ def checked_state(lab: Any) -> Json:
         assert each.get("data", {}).pop("token", None) != "b2xk"
         if each["kind"] not in ("Base", "Service", "PersistentVolumeClaim"):
             each.pop("status", None)
+        for condition in each.get("status", {}).get("conditions", []):
+            condition.pop("lastTransitionTime", None)
     text = json.dumps({each["metadata"]["uid"]: each for each in objects})
     for uid, name in names.items():
         text = text.replace(uid, name)
