@@ -146,7 +146,7 @@ def watched(pair, side, query, headers):
     text = answer.read().decode()
     connection.close()
     events = [json.loads(line) for line in text.splitlines() if line.startswith("{")]
-    return [f"status={answer.status}", f"type={answer.getheader('content-type')}", *same.lines_of(events)]
+    return [f"status={answer.status}", f"type={answer.getheader('content-type')}", *map(same.steady, same.lines_of(events))]
 
 
 def watch(pair, made, query, change=False, headers=None):

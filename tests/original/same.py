@@ -19,6 +19,7 @@ from harness import Failure, tripod_cluster
 VOLATILE = {"uid", "resourceVersion", "creationTimestamp", "deletionTimestamp", "lastTransitionTime", "time", "audit-id", "kid", "continue", "etag", "expires",
             "x-kubernetes-pf-flowschema-uid", "x-kubernetes-pf-prioritylevel-uid"}
 VOLATILE_TEXTS = [(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "<uid>"), (r"(in record \(|current: )\d+", r"\1<revision>"),
+                  (r'(cells\[\d+\]=)"(\d+m)?\d+[ms]"', r'\1"<age>"'),  # each server made its object at another time
                   # Go shows its own names of fields.
                   (r"Invalid value: \{.*?\}", lambda found: found[0].lower())]
 # How the answer travels.
