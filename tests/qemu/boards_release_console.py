@@ -114,7 +114,7 @@ def test_the_new_console_takes_the_old_session_and_password(t):
     lab.owner.page.open(URL)
     lab.owner.read("4 of 4 boards ready")
     lab.owner.press("Applications", "pg")
-    lab.owner.read("Restarts elsewhere")
+    lab.owner.read("That is a board's own address")  # the verdict on the database's host port
     assert Console(lab, SHARED_IP).log_in().get("status")["lastBackup"]
 
 
