@@ -98,5 +98,6 @@ def test_a_pasted_manifest_is_corrected_and_its_pod_tells_why_it_fails(t):
 def test_alerts_reach_a_local_name_without_more_settings(t):
     lab = t.cluster
     lab.tripod("config", "set", "alerts.webhook=https://notes.local/")
-    assert lab.tripod("alerts", "test", check=False).out.count("notes.local answered with 303") == 3  # as to every form
+    done = lab.tripod("alerts", "test", check=False)
+    assert done.out.count("notes.local answered with 303") == 3, done  # as to every form
     assert "CircularDependency" in {each["id"] for each in lab.status()["problems"]}

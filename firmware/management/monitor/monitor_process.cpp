@@ -103,7 +103,8 @@ Task<Result<>> MonitorProcess::wait_for_end() {
 
 Task<Result<protocol::AlertsReport>> MonitorProcess::test_alerts() {
   CO_TRY(co_await read_settings());
-  auto answer = co_await ask(MonitorTask::test_alerts, {});
+  protocol::Status status = co_await options_.read_status();
+  auto answer = co_await ask(MonitorTask::test_alerts, std::move(status));
   if (!settings_.has_member) reload();
   co_return CO_TRY(std::move(answer)).test_outcome;
 }

@@ -273,6 +273,16 @@ TEST_F(Monitoring, gives_a_busy_monitor_ten_minutes) {
   EXPECT_EQ(child_.starts, 2);
 }
 
+// The leader's status has the address of a webhook that runs in the cluster.
+TEST_F(Monitoring, a_test_of_alerts_gets_the_status_of_its_own_board) {
+  start(member_settings);
+  ASSERT_TRUE(test_alerts());
+  const auto test =
+      std::ranges::find(child_.requests, MonitorTask::test_alerts, &MonitorRequest::task);
+  ASSERT_NE(test, child_.requests.end());
+  EXPECT_EQ(test->status.name, "one");
+}
+
 TEST_F(Monitoring, a_worker_has_a_monitor_only_for_a_test) {
   start(worker_settings);
   simulation_.run_for(minutes(5));
