@@ -77,6 +77,10 @@ def both(t):
         for item in items:
             if item["kind"] in LIMITS:
                 item["metadata"]["namespace"] = APART
+            if "aggregationRule" in item:  # tripod soon replaces its rules by those of the selected roles, which must be the same
+                labels = item["aggregationRule"]["clusterRoleSelectors"][0]["matchLabels"]
+                for api in apis:
+                    api.must("POST", resources.collection(item), {"metadata": {"name": "selected", "labels": labels}, "rules": item["rules"]})
         BOTH.update(real=real, pair=pair, resources=resources, items=items, mutator=Mutator(apis[0].must("GET", "/openapi/v2"), items))
     return BOTH["pair"], BOTH["resources"], BOTH["items"]
 
