@@ -10,6 +10,9 @@
 namespace tripod::management {
 namespace {
 
+/// A journal has this name between its commit and its removal.
+constexpr std::string_view closed_journal_name = "closed-change.json";
+
 /// Releases up to 0.3.0 write no checksum, and ignore it.
 bool matches_checksum(json::Value record) {
   if (json::find(record, "sha256") == nullptr) return true;
@@ -81,16 +84,27 @@ Result<> Journal::replay(const JournalEntry& entry, std::string_view why) {
 }
 
 Result<> Journal::close(const std::string& id, std::string_view failure) {
-  // The rename is the commit: it is synced, and needs no free space.
+  // The outcome comes first, because nothing could tell it after the commit.
   const std::string outcome = layout_.state("last-change.json");
-  TRY(storage_.rename_file(layout_.state("change.json"), outcome));
-  std::ignore = write_private(storage_, outcome,
-                              json::serialize(json::Object{{"id", id}, {"failure", failure}}));
+  const std::string text = json::serialize(json::Object{{"id", id}, {"failure", failure}});
+  const bool is_recorded = write_private(storage_, outcome, text).has_value();
+  // The rename is the commit: it is synced, and needs no free space. It may free some.
+  const std::string closed = layout_.state(closed_journal_name);
+  TRY(storage_.rename_file(layout_.state("change.json"), is_recorded ? closed : outcome));
+  std::ignore = is_recorded ? storage_.remove_file(closed) : write_private(storage_, outcome, text);
   return {};
+}
+
+json::Value Journal::last_outcome() {
+  const json::Value open = read_record(storage_, layout_.state("change.json"));
+  json::Value outcome = read_record(storage_, layout_.state("last-change.json"));
+  if (!open.is_null() && json::get_string(open, "id") == json::get_string(outcome, "id")) return {};
+  return outcome;
 }
 
 Result<std::optional<JournalEntry>> Journal::recover(
     const std::function<std::string(const Profile&)>& find_failure) {
+  std::ignore = storage_.remove_file(layout_.state(closed_journal_name));  // it may hold keys
   if (!is_open()) return std::nullopt;
   const json::Value record = read_record(storage_, layout_.state("change.json"));
   const json::Value* profile = json::find(record, "profile");

@@ -28,6 +28,8 @@ class Journal {
   Result<> replay(const JournalEntry& entry, std::string_view why);
   /// Records the outcome. An empty `failure` means that the change is kept.
   Result<> close(const std::string& id, std::string_view failure);
+  /// Null if there is none, or if a power cut has left that change open.
+  json::Value last_outcome();
 
   /// Before the settings are read at a start. Returns the trial that goes on, if there is one.
   /// None does if `find_failure` returns a reason; it gets the profile from before the change.

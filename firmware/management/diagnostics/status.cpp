@@ -1,6 +1,7 @@
 #include "firmware/management/diagnostics/status.h"
 
 #include "firmware/management/backups/claim_folders.h"
+#include "firmware/management/changes/journal.h"
 #include "firmware/management/commit.h"
 #include "firmware/management/healing/second_copies.h"
 #include "firmware/management/profile.h"
@@ -42,7 +43,7 @@ void add_records(protocol::Status& status, os::Storage& storage, const Layout& l
 /// Returns the server's local address, if the settings are known.
 std::optional<os::Address> add_settings(protocol::Status& status, os::Storage& storage,
                                         const Layout& layout, const ProfileSummary& summary) {
-  const json::Value change = read_record(storage, layout.state("last-change.json"));
+  const json::Value change = Journal(storage, layout).last_outcome();
   if (!change.is_null()) status.last_change.failure = "its outcome was not recorded";
   json::read_fields(change, status.last_change);
   const json::Value backup = read_record(storage, layout.state("last-backup.json"));

@@ -67,6 +67,7 @@ struct FailingStorage final : os::Storage {
     return disk.read_file(path, most);
   }
   Result<> replace_file(const std::string& path, BytesView content, unsigned mode) override {
+    if (is_full) return fail(ErrorCode::no_space, "full");
     return powered().and_then([&] { return disk.replace_file(path, content, mode); });
   }
   Result<std::unique_ptr<os::FileWriter>> create_file(const std::string& path,
@@ -93,6 +94,7 @@ struct FailingStorage final : os::Storage {
 
   linux_os::FileStorage disk;
   int writes_left = 0;
+  bool is_full = false;
 };
 
 class JournalTest : public testing::TestWithParam<int> {
@@ -110,7 +112,10 @@ class JournalTest : public testing::TestWithParam<int> {
   Profile profile(const char* text) const {
     return {.settings = text, .files = {{root + "/pki/key", text}}};
   }
-  std::string read(const char* name) { return storage.read_file(root + name, 99).value_or("none"); }
+  std::string read(const char* name) {
+    return storage.read_file(root + name, 1000).value_or("none");
+  }
+  std::string outcome() { return read("/board/last-change.json"); }
   /// Whether a trial goes on.
   bool restart() {
     storage.writes_left = 1000;
@@ -132,6 +137,7 @@ TEST_P(JournalTest, a_final_change_is_whole_or_absent) {
   for (const char* name : {"/tripod.ini", "/pki/key", "/etcd/db"})
     EXPECT_EQ(read(name), begun ? "new" : "old");
   EXPECT_EQ(read("/etcd-replaced-1/db"), begun ? "old" : "none");
+  EXPECT_EQ(outcome(), begun ? R"({"id":"1","failure":""})" : "none");
 }
 
 TEST_P(JournalTest, a_trial_outlasts_only_its_own_reboot_unless_it_is_confirmed) {
@@ -146,9 +152,23 @@ TEST_P(JournalTest, a_trial_outlasts_only_its_own_reboot_unless_it_is_confirmed)
   EXPECT_FALSE(restart());
   for (const char* name : {"/tripod.ini", "/pki/key"})
     EXPECT_EQ(read(name), confirmed ? "new" : "old");
+  if (installed) EXPECT_THAT(outcome(), testing::HasSubstr(confirmed ? R"(:"")" : "rolled back"));
 }
 
-INSTANTIATE_TEST_SUITE_P(PowerCutAfterWrites, JournalTest, testing::Range(0, 13));
+TEST_P(JournalTest, a_rollback_on_a_full_disk_does_not_look_like_a_confirmation) {
+  storage.writes_left = 1000;
+  ASSERT_TRUE(journal().write({.id = "1", .profile = profile("old"), .trial_s = 60}));
+  storage.writes_left = GetParam();
+  const bool confirmed = journal().close("1", "").has_value();
+  EXPECT_EQ(journal().last_outcome().is_null(), !confirmed);
+  storage.is_full = true;
+  EXPECT_FALSE(restart());
+  EXPECT_FALSE(journal().is_open());
+  EXPECT_EQ(read("/board/closed-change.json"), "none");
+  EXPECT_EQ(outcome().contains(R"("failure":"")"), confirmed);
+}
+
+INSTANTIATE_TEST_SUITE_P(PowerCutAfterWrites, JournalTest, testing::Range(0, 16));
 
 }  // namespace
 }  // namespace tripod::operations
