@@ -120,6 +120,10 @@ class TimeLapse:
             self.must("PATCH", "/api/v1/namespaces/default", {"metadata": {"labels": {"write": f"{self.days}-{number}"}}})
         run([*nft, "delete table ip cut"])
         self.wait_backends(self.members)
+        # The move breaks the connections that are open at that moment.
+        wait_for("the designated board has the virtual IP back",
+                 lambda: f" {self.cluster.api_address}/" in run([*self.members[0].launcher, "ip", "address"]).out, TIMEOUT)
+        wait_for("it answers there", lambda: self.must("GET", "/api/v1/namespaces/default"), TIMEOUT)
 
     def served_span_days(self, board):
         with contextlib.closing(Api(self.tls, board.address, API_PORT)) as api:
