@@ -79,6 +79,7 @@ void WorkloadScan::add_node(const json::Value& object) {
   nodes_[std::string(kube::name_of(object))] = node;
   is_draining_ |= json::get_bool(object, "spec", "unschedulable") &&
                   (node.is_ready || now_ - node.since < failover_time_max);
+  if (node.is_ready) last_node_return_ = std::max(last_node_return_, node.since);
 }
 
 std::string WorkloadScan::add_workload(const kube::Resource& resource, const json::Value& object) {
@@ -237,10 +238,15 @@ std::optional<TroubleRecord> WorkloadScan::record_of(const std::string& id, cons
                        .cause = to_utf8(worst.cause.substr(0, cause_bytes_max)),
                        .waits_for_drain = is_draining_ && has_no_node(worst.trouble)};
   if (!app.worst) record.since = now_;
-  if (const TroubleRecord* before = earlier(id)) continue_record(record, *before);
+  if (const TroubleRecord* before = earlier(id)) {
+    continue_record(record, *before);
+  } else if (has_no_node(record.trouble)) {
+    // What waited for a lost node has no record, and neither has a new leader.
+    record.node_returned = std::min(last_node_return_, now_);
+  }
   const bool may_take_long = record.trouble == AppTrouble::starting || record.waits_for_drain;
   const Duration patience = patience_ * (may_take_long ? start_patience_factor : 1);
-  const Duration age = now_ - std::max(record.since, record.drain_ended);
+  const Duration age = now_ - std::max(record.since, record.node_returned);
   record.is_lasting =
       record.trouble == AppTrouble::runs_fail || (!app.is_recovering && age >= patience);
   return record;
@@ -253,7 +259,7 @@ void WorkloadScan::continue_record(TroubleRecord& record, const TroubleRecord& b
   } else if (before.is_lasting && before.trouble >= AppTrouble::no_pod) {
     record.waits_for_drain = false;  // it was a problem before the drain
   }
-  record.drain_ended = before.waits_for_drain && !is_draining_ ? now_ : before.drain_ended;
+  record.node_returned = before.waits_for_drain && !is_draining_ ? now_ : before.node_returned;
   const bool has_started =
       before.trouble == AppTrouble::starting && record.trouble != AppTrouble::starting;
   if (!has_started) record.since = std::min(record.since, before.since);

@@ -17,7 +17,7 @@ struct TroubleRecord {
   std::string cause = {};
   bool is_lasting = false;
   bool waits_for_drain = false;  // its pod has been pending since a node was cordoned
-  WallTime drain_ended = {};
+  WallTime node_returned = {};   // from a drain or a reboot; the time counts from then
 };
 using TroubleHistory = std::map<std::string, TroubleRecord>;  // by the application's id
 
@@ -83,6 +83,7 @@ class WorkloadScan {
   Duration patience_;
   TroubleHistory history_;
   bool is_draining_ = false;  // a cordoned node is ready, or may be rebooting
+  WallTime last_node_return_ = {};
   std::map<std::string, Node, std::less<>> nodes_;
   std::map<std::string, App> apps_;
   std::map<std::string, Job, std::less<>> jobs_;                      // by uid

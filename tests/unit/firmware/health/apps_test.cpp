@@ -161,6 +161,19 @@ TEST_F(ApplicationsTest, a_pod_that_waited_for_a_drained_board_gets_time_to_star
   EXPECT_EQ(scan().size(), 2U);
 }
 
+TEST_F(ApplicationsTest, a_pod_gets_time_if_no_scan_saw_its_board_between_reboot_and_uncordon) {
+  set(kinds::nodes, "board-3", "spec: {unschedulable: true}");
+  set_pod("web", "state: {}", 5min, "");
+  set_node("board-3", "False", 5min - 10s);
+  EXPECT_EQ(found(), "");
+  set(kinds::nodes, "board-3", "spec: {unschedulable: false}");
+  set_node("board-3", "True", 1s);
+  EXPECT_EQ(found(), "");
+  now += 3min;
+  set_node("board-2", "True", 0s);  // a board that comes and goes hides nothing
+  EXPECT_THAT(found(), HasSubstr("shop/web: no board takes its pod"));
+}
+
 TEST_F(ApplicationsTest, a_cordon_hides_no_lasting_trouble) {
   set_pod("huge", "state: {}", 4min, "");
   EXPECT_THAT(found(), HasSubstr("shop/huge"));
