@@ -205,7 +205,7 @@ def test_what_cannot_work_is_refused(t):
     cases = ((["--pki", operators], "admin.key, which belongs on no board"),
              (["--pki", operators.parent], "admin.conf, which belongs on no board"),
              (["--config", INI, "--pki", another], "no board-2/board.crt, which"),
-             (["--update-key", operators / "ca.key"], "expected the cluster's update.key"),
+             (["--update-key", operators / "ca.key"], f"not the key of {operators / 'update.pub'}"),
              (["--config", bad], "nmae"), (["--pki", empty], "no files in it"), (["--binary", host], "not a program for arm64"),
              (["--config", t.folder / "none.ini"], "no such file"))
     for arguments, expected in cases:
