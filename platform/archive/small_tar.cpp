@@ -2,7 +2,6 @@
 
 #include <format>
 
-#include "platform/archive/tar_reader.h"
 #include "platform/http/gzip.h"
 
 namespace tripod::archive {
@@ -31,20 +30,6 @@ Bytes ustar_header(const std::string& path, std::size_t size, WallTime changed) 
   return header;
 }
 
-struct Collector final : TarReader::Visitor {
-  Result<> on_member(Member member) override {
-    current = &files[member.path];
-    return {};
-  }
-  Result<> on_content(BytesView piece) override {
-    current->append(piece);
-    return {};
-  }
-
-  Files files;
-  Bytes* current = nullptr;
-};
-
 }  // namespace
 
 Result<Bytes> write_tar(const Files& files, WallTime changed) {
@@ -57,14 +42,6 @@ Result<Bytes> write_tar(const Files& files, WallTime changed) {
   }
   archive.append(2 * tar_block_bytes, '\0');
   return archive;
-}
-
-Result<Files> read_tar(BytesView archive) {
-  Collector collector;
-  TarReader reader(collector);
-  TRY(reader.add(archive));
-  if (!reader.complete()) return fail(ErrorCode::corrupt, "the archive is truncated");
-  return std::move(collector.files);
 }
 
 Bytes gzip(BytesView plain) {

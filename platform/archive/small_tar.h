@@ -14,7 +14,6 @@ using Files = std::map<std::string, Bytes>;  // by path
 
 /// Only their owner may read the files. Fails for a path of more than 100 bytes.
 Result<Bytes> write_tar(const Files& files, WallTime changed);
-Result<Files> read_tar(BytesView archive);
 
 Bytes gzip(BytesView plain);
 Result<Bytes> gunzip(Bytes packed, std::size_t bytes_max);

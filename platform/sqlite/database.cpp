@@ -281,10 +281,6 @@ Result<std::int64_t> Database::query_int64(std::string_view sql) {
   return statement.column_int64(0);
 }
 
-std::int64_t Database::last_insert_rowid() const {
-  return sqlite3_last_insert_rowid(handle_);
-}
-
 std::int64_t Database::changes() const {
   return sqlite3_changes64(handle_);
 }

@@ -129,7 +129,6 @@ class Database {
   /// The first column of the first row; `not_found` without a row.
   Result<std::int64_t> query_int64(std::string_view sql);
 
-  std::int64_t last_insert_rowid() const;
   /// Rows changed by the last statement.
   std::int64_t changes() const;
   bool in_transaction() const;

@@ -57,7 +57,6 @@ class Log {
 
   /// Entries that nobody was told to persist yet; they count as told afterwards.
   std::vector<Entry> take_unpersisted();
-  bool has_unpersisted() const { return told_to_persist_ < last().index; }
   /// All that take_unpersisted() gave and that was not cut off since is durable.
   void persisted();
 

@@ -119,10 +119,6 @@ constexpr Route routes[] = {
 
 }  // namespace
 
-std::span<const Route> all_routes() {
-  return routes;
-}
-
 const Route* find_route(std::string_view path) {
   const auto found = std::ranges::find(routes, path, &Route::path);
   return found == std::end(routes) ? nullptr : found;

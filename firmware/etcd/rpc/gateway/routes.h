@@ -2,8 +2,6 @@
 // Which path stands for which method, and what goes in and out (the google.api.http options of
 // etcd's rpc.proto, v3lock.proto and v3election.proto).
 
-#include <span>
-
 #include "firmware/etcd/api/shape.h"
 
 namespace tripod::etcd::rpc {
@@ -17,8 +15,6 @@ struct Route {
   const MessageShape& (*request)();
   const MessageShape& (*response)();
 };
-
-std::span<const Route> all_routes();
 
 /// Null when no method has that path.
 const Route* find_route(std::string_view path);
