@@ -56,7 +56,7 @@ constexpr Dependency dependency_table[] = {
      .verdict = Verdict::replaced,
      .origin = Origin::cluster,
      .objects = "*Role*/tripod:*@kubernetes.io/bootstrapping=* ClusterRoleBinding//tripod:worker:* "
-                "ConfigMap/kube-system/tripod-quarantine "
+                "CSIDriver//replicated.tripod.dev ConfigMap/kube-system/tripod-quarantine "
                 "ConfigMap/kube-system/tripod-local-names "
                 "*/kube-system/tripod-local*@tripod.dev/local-certificate=* "
                 "Pod/kube-system/*@tripod.dev/claim=* "

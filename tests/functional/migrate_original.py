@@ -196,6 +196,8 @@ def test_helm_upgrades_the_releases(t):
 
 def test_the_way_back_needs_only_kubectl_and_tar(t):
     lab = t.cluster
+    driver = {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": "nas.example.com"}, "spec": {"attachRequired": False}}
+    lab.kubectl("create", "-f-", stdin=json.dumps(driver))  # it gets a default that the other cluster does not know
     lab.tripod("export", lab.folder / "back", "--image", TRANSFER_IMAGE, "--yes")
     pinned_to = lab.kubectl("get", "pods", "-l=app=pinned", "-o=jsonpath={.items[0].spec.nodeName}").out
     lab.stop()
@@ -206,6 +208,7 @@ def test_the_way_back_needs_only_kubectl_and_tar(t):
     script = "".join(re.findall(r"```sh\n(.*?)```", guide, re.S)).replace("debian:13-slim", TRANSFER_IMAGE)
     path = f"{Path(peer('kubectl-1.32')).resolve().parent}:{os.environ['PATH']}"
     run(["sh", "-ec", f"cd {lab.folder / 'back'}\n{script}"], env=new.environment() | {"PATH": path}, timeout=400)
+    assert new.kubectl("get", "csidrivers", "-o=jsonpath={.items[*].metadata.name}").out == "nas.example.com"
     assert state_of(lab, new, "second") == lab.state
     assert helm(new, "upgrade", "third", ["--force-conflicts"]) == [3, 3]
     assert state_of(lab, new, "third") == lab.state

@@ -67,6 +67,10 @@ json::Value portable_form(objects::PlannedObject planned) {
     // The old cluster may still use the same files.
     json::set(object, {"spec", "persistentVolumeReclaimPolicy"}, "Retain");
   }
+  // The API server fills in this default, and older ones refuse to apply a field that they lack.
+  if (kind == "CSIDriver.storage.k8s.io" &&
+      !json::get_bool(object, "spec", "preventPodSchedulingIfMissing"))
+    json::erase(object, {"spec", "preventPodSchedulingIfMissing"});
   return object;
 }
 

@@ -103,6 +103,29 @@ TEST_F(ExportFolderTest, PlainFilesFitAnotherCluster) {
   EXPECT_THAT(text_of(service_file), HasSubstr("loadBalancerIP: 192.168.1.200"));
 }
 
+TEST(ObjectFiles, CsiDriversFitAnOlderCluster) {
+  constexpr std::string_view drivers = R"(
+- {apiVersion: storage.k8s.io/v1, kind: CSIDriver, metadata: {name: replicated.tripod.dev},
+   spec: {attachRequired: false, preventPodSchedulingIfMissing: false}}
+- {apiVersion: storage.k8s.io/v1, kind: CSIDriver, metadata: {name: plain.example.com},
+   spec: {attachRequired: false, preventPodSchedulingIfMissing: false}}
+- {apiVersion: storage.k8s.io/v1, kind: CSIDriver, metadata: {name: strict.example.com},
+   spec: {preventPodSchedulingIfMissing: true}}
+)";
+  const json::Value list = yaml::parse(drivers).value().value;
+  const std::vector<json::Value> saved(list.get_array().begin(), list.get_array().end());
+  std::map<std::string, json::Value> specs;
+  for (const auto& [identity, file] : plan_object_files(saved))
+    specs[file.path] = *json::find(file.object, "spec");
+
+  const std::string applied = "objects/1-cluster/CSIDriver.storage.k8s.io/";
+  EXPECT_TRUE(specs.contains("old-cluster/CSIDriver.storage.k8s.io/replicated.tripod.dev.yaml"));
+  EXPECT_TRUE(json::equal(specs[applied + "plain.example.com.yaml"],
+                          json::Object{{"attachRequired", false}}));
+  EXPECT_TRUE(json::equal(specs[applied + "strict.example.com.yaml"],
+                          json::Object{{"preventPodSchedulingIfMissing", true}}));
+}
+
 TEST_F(ExportFolderTest, EveryFlippedByteAndEveryCutIsNoticed) {
   for (const std::string file : {"export.json", "source.jsonl", service_file}) {
     const std::string whole = text_of(file);
