@@ -199,6 +199,17 @@ class Harness:
         return self.cleanups.enter_context(
             Background([self.client(self.kubectl_name), *arguments], env=self.kubectl_environment(board)))
 
+    def watch_pods(self, namespace, *flags):
+        """`kubectl get pods -w`, which shows every later change. It has listed the pod `marker`, which never runs and is gone again."""
+        path = f"/api/v1/namespaces/{namespace}"
+        self.eventually("the namespace has a service account", lambda: self.get(f"{path}/serviceaccounts/default"))
+        self.request("POST", f"{path}/pods", {"metadata": {"name": "marker"}, "spec": {
+            "schedulingGates": [{"name": "example.com/never"}], "containers": [{"name": "c", "image": "app:1"}]}})
+        watch = self.kubectl_background("get", "pods", "-w", "-n", namespace, *flags)
+        watch.wait_for_line("the marker", lambda line: line.startswith("marker "))
+        self.request("DELETE", f"{path}/pods/marker")
+        return watch
+
     def namespace(self):
         """A fresh namespace, deleted after the test."""
         name = f"story-{os.getpid()}-{next(self.namespaces)}"

@@ -42,7 +42,7 @@ def test_version(t):
 
 def test_create_deployment_and_watch_pods(t):
     namespace = t.namespace()
-    watch = t.kubectl_background("get", "pods", "-o", "wide", "-w", "-n", namespace)
+    watch = t.watch_pods(namespace, "-o", "wide")
     made = t.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3", "-n", namespace)
     assert made.out.strip() == "deployment.apps/web created", made
     done = t.kubectl("rollout", "status", "deployment/web", "-n", namespace, "--timeout=60s", timeout=70)
@@ -54,7 +54,7 @@ def test_create_deployment_and_watch_pods(t):
     t.eventually("the watch shows three running pods", three_running, 20)
     text = "\n".join(watch.stop())
     assert watch.lines[0].split()[:5] == ["NAME", "READY", "STATUS", "RESTARTS", "AGE"], text
-    assert "Pending" in text, text
+    assert re.search(r"(?m)^web-.*Pending", text), text
     for line in t.kubectl("get", "pods", "-o", "wide", "--no-headers", "-n", namespace).out.splitlines():
         name, ready, status, _, _, ip, node = line.split()[:7]
         assert re.fullmatch(r"web-[0-9a-z]+-[0-9a-z]{5}", name), line

@@ -38,9 +38,10 @@ def end_pods(t, namespace):
 
 def test_stateful_set_in_order(t):
     namespace = t.namespace()
-    watch = t.kubectl_background("get", "pods", "-w", "--no-headers", "-n", namespace)
+    watch = t.watch_pods(namespace, "--no-headers")
     apply(t, namespace, "StatefulSet", "apps/v1", "db", {"replicas": 3, "serviceName": "db"} | labelled("db"))
     rolled_out(t, namespace, "statefulset/db")
+    watch.wait_for_line("the last pod", lambda line: line.startswith("db-2 "))
     lines = [line.split() for line in watch.stop()]
     for before, after in (("db-0", "db-1"), ("db-1", "db-2")):
         ready = next(i for i, line in enumerate(lines) if line[:2] == [before, "1/1"])
