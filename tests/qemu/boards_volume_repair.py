@@ -42,7 +42,9 @@ def test_a_copy_that_has_rotted_is_found_kept_and_replaced(t):
     fix = lab.wait_problem("differed from the primary")["fix"]
     lab.wait_state("data")
     assert lab.find_sector(replica, "MARKER") != lab.find_sector(replica, "ROTTEN")
-    lab.tripod(*fix.partition("tripod ")[2].split(), "--yes")
+    removal, search = (command.split() for command in re.findall(r"tripod ([^;]+)", fix))
+    assert removal[-1].partition("/")[0] in lab.tripod(*search).out
+    lab.tripod(*removal, "--yes")
     lab.until("the warnings have ended", lambda: "default/data:" not in lab.tripod("volume", "list").out)
 
 
