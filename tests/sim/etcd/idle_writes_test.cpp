@@ -27,6 +27,7 @@ class IdleWritesTest : public testing::Test {
     options.state_flush_interval = defaults.state_flush_interval;
     options.compaction_slice_work_max = defaults.compaction_slice_work_max;
     options.log_store = defaults.log_store;
+    options.healing.scrub_interval = std::chrono::hours(6);
   }
   static Task<void> send(Member* member, TxnRequest txn, Answer* answer) {
     const auto reply = co_await member->txn(std::move(txn), Credentials::board());
@@ -290,6 +291,18 @@ class HomeLabWritesTest : public IdleWritesTest {
     return {after.log - before.log, after.state - before.state};
   }
 
+  /// Only a member that was started in this way scrubs.
+  void restart_with_scrub(std::size_t node) {
+    cluster_.stop(node);
+    cluster_.boot_and_heal(node);
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.running(node); }, minutes(1)));
+    cluster_.run_for(seconds(10));
+    leader_ = cluster_.leader();
+  }
+  double scrubs_of(std::size_t node) {
+    return cluster_.member(node).metrics().counter("tripod_etcd_scrubs_total", "").value();
+  }
+
   sim::Random random_{1};
 };
 
@@ -304,6 +317,34 @@ TEST_F(HomeLabWritesTest, a_flush_costs_five_minutes_of_history_and_an_undo_copy
     EXPECT_LT(bytes.state, 1'950'000U) << flush;
     EXPECT_EQ(file("state.db-scratch").size(), 0U) << "or the kernel writes it, too";
   }
+  expect_all_kept_after_a_power_cut();
+}
+
+TEST_F(HomeLabWritesTest, the_scrubs_of_all_members_share_the_regular_flush) {
+  install();
+  written_while_idle(minutes(70));
+  for (std::size_t node = 0; node < 3; ++node) restart_with_scrub(node);
+  const Bytes state = file("state.db");
+  const Bytes wal = file("state.db-scratch");
+  const std::uint64_t early = written_while_idle(minutes(25)).state;
+  EXPECT_TRUE(file("state.db") == state);
+  EXPECT_TRUE(file("state.db-scratch") == wal);
+  EXPECT_LT(early + written_while_idle(minutes(15)).state, 1'950'000U) << "one flush";
+  EXPECT_LT(file("state.db-scratch").size(), 300'000U) << "the kernel writes it";
+  for (std::size_t node = 0; node < 3; ++node) EXPECT_EQ(scrubs_of(node), 1) << node;
+  EXPECT_TRUE(cluster_.damage_reports().empty());
+  expect_all_kept_after_a_power_cut();
+}
+
+TEST_F(IdleWritesTest, a_hash_brings_the_flush_forward) {
+  for (int round = 0; round < 3; ++round) churn_and_compact();
+  ASSERT_TRUE(cluster_.wait(cluster_.member(follower_).hash_kv({})));
+  cluster_.run_for(seconds(1));
+  EXPECT_EQ(file("state.db-scratch").size(), 0U) << "or the kernel writes it, too";
+  const Bytes state = file("state.db");
+  EXPECT_TRUE(state.contains("lease-9"));
+  for (int round = 0; round < 5; ++round) churn_and_compact();
+  EXPECT_TRUE(file("state.db") == state) << "the regular flush comes later";
   expect_all_kept_after_a_power_cut();
 }
 

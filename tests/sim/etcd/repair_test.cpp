@@ -17,7 +17,7 @@ class RepairTest : public testing::Test {
   void found(std::size_t size) {
     const auto change = [this](Options& options) {
       options.healing.enabled = heals;
-      options.healing.scrub_interval = std::chrono::seconds(60);
+      options.healing.scrub_interval = scrub_interval;
       options.force_new_cluster = forces;
       options.state_flush_interval = std::chrono::hours(1);
       options.log_store.wal_pages = 10'000;
@@ -116,6 +116,7 @@ class RepairTest : public testing::Test {
     return position.value_or(repair::StoredPosition());
   }
 
+  Duration scrub_interval = std::chrono::seconds(60);
   bool heals = true;
   bool forces = false;
   std::int64_t written = 0;
@@ -310,6 +311,39 @@ TEST_F(RepairTest, a_state_that_only_the_others_can_tell_from_theirs_is_replaced
   restart(2);
   EXPECT_FALSE(asks_for_restart(0));
   EXPECT_FALSE(asks_for_restart(1));
+}
+
+TEST_F(RepairTest, only_the_comparison_waits_for_the_flush) {
+  scrub_interval = std::chrono::hours(6);
+  found(3);
+  cluster->stop(2);
+  plant_wrong_value(2);
+  ASSERT_EQ(boot_and_count(2), 19);
+  write(1);
+  cluster->run_for(std::chrono::minutes(50));
+  EXPECT_TRUE(cluster->damage_reports().empty());
+  cluster->run_for(std::chrono::minutes(10));
+  ASSERT_TRUE(asks_for_restart(2));
+  restart(2);
+
+  write(1);
+  flip(2, "raft.db-wal", value_of(written));
+  cluster->run_for(std::chrono::minutes(28));
+  ASSERT_TRUE(asks_for_restart(2));
+  EXPECT_EQ(last_report().part, Damage::Part::log);
+}
+
+TEST_F(RepairTest, damage_that_a_hash_finds_ends_the_wait_for_the_flush) {
+  scrub_interval = std::chrono::hours(6);
+  found(3);
+  write_large_value();
+  restart(2);
+  write(1);
+  cluster->run_for(std::chrono::minutes(31));
+  flip(2, "state.db", "middle", 0, true);
+  EXPECT_FALSE(cluster->wait(cluster->member(2).hash_kv({})));
+  ASSERT_TRUE(asks_for_restart(2));
+  restart(2);
 }
 
 TEST_F(RepairTest, a_copy_of_a_wrong_state_does_not_outvote_the_right_one) {

@@ -48,7 +48,10 @@ Scrubber::Scrubber(Dependencies member, PeerTls tls)
 
 void Scrubber::start() {
   after_apply();
-  ground_.on_damaged_read = [this] { damaged_read_.notify(); };
+  ground_.on_damaged_read = [this] {
+    has_damaged_read_ = true;
+    wakeup_.notify();
+  };
   if (ground_.options.healing.hooks->open_uncached) ground_.scope.spawn(run());
 }
 
@@ -79,7 +82,8 @@ Task<void> Scrubber::run() {
   Duration backoff{};
   int failures = 0;
   while (restart_reason_.empty() && co_await wait(pause)) {
-    Result<Findings> found = co_await scrub_and_confirm();
+    Duration waited{};
+    Result<Findings> found = co_await scrub(&waited);
     if (found) co_await act_on(*found);
     if (found && found->damage.empty()) scrubs.add();
     // One scrub may fail because a member is away, or because the state is being replaced.
@@ -91,7 +95,7 @@ Task<void> Scrubber::run() {
     backoff = reported_.empty() ? Duration()
                                 : std::clamp(2 * backoff, retry_backoff_min, retry_backoff_max);
     const bool is_sooner = backoff > Duration() && (interval == Duration() || backoff < interval);
-    pause = is_sooner ? backoff : interval;
+    pause = is_sooner ? backoff : interval - waited;
   }
 }
 
@@ -99,17 +103,38 @@ Task<void> Scrubber::run() {
 Task<Result<>> Scrubber::wait(Duration pause) {
   os::Clock& clock = ground_.world.clock;
   if (!reported_.empty()) co_return co_await async::sleep_for(clock, pause);
-  if (pause == Duration()) co_return co_await damaged_read_.wait();
-  const Result<> woken = co_await async::with_timeout(clock, pause, damaged_read_.wait());
+  if (pause == Duration()) co_return co_await wakeup_.wait();
+  const Result<> woken = co_await async::with_timeout(clock, pause, wakeup_.wait());
   co_return !woken && woken.error() == ErrorCode::timeout ? Result<>() : woken;
 }
 
-Task<Result<Scrubber::Findings>> Scrubber::scrub_and_confirm() {
-  Findings first = CO_TRY(co_await scrub_once());
+/// A comparison makes every member write its state. So it waits for the regular flush, unless there
+/// is a sign of damage. The files do not wait, because all members flush at the same time.
+Task<Result<Scrubber::Findings>> Scrubber::scrub(Duration* waited) {
+  const Duration wait_max = ground_.options.state_flush_interval;
+  const auto may_wait = [&] {
+    return wait_max < ground_.options.healing.scrub_interval && !has_damaged_read_ &&
+           reported_.empty() && member_.housekeeper.has_unflushed_writes();
+  };
+  if (may_wait()) {
+    const Findings found = CO_TRY(co_await scrub_and_confirm(Extent::own_files));
+    if (found.damage.empty() && may_wait()) {
+      const MonotonicTime since = ground_.world.clock.now();
+      const auto observer = member_.housekeeper.flush_observers().add([this] { wakeup_.notify(); });
+      CO_TRY(co_await wait(wait_max));
+      *waited = std::min<Duration>(ground_.world.clock.now() - since, wait_max);
+    }
+  }
+  has_damaged_read_ = false;
+  co_return co_await scrub_and_confirm(Extent::with_comparison);
+}
+
+Task<Result<Scrubber::Findings>> Scrubber::scrub_and_confirm(Extent extent) {
+  Findings first = CO_TRY(co_await scrub_once(extent));
   const auto is_known = [this](const auto& each) { return reported_.contains(each.first); };
   if (std::ranges::all_of(first.damage, is_known)) co_return first;
   CO_TRY(co_await async::sleep_for(ground_.world.clock, confirm_delay));
-  Findings second = CO_TRY(co_await scrub_once());
+  Findings second = CO_TRY(co_await scrub_once(extent));
   // The owner learns of a read error that has passed, since it is a sign of a worn card.
   for (const auto& [part, detail] : first.damage) {
     if (part != Damage::Part::hash && !second.damage.contains(part))
@@ -118,14 +143,14 @@ Task<Result<Scrubber::Findings>> Scrubber::scrub_and_confirm() {
   co_return second;
 }
 
-Task<Result<Scrubber::Findings>> Scrubber::scrub_once() {
+Task<Result<Scrubber::Findings>> Scrubber::scrub_once(Extent extent) {
   co_await write_record();
   Findings found;
   if (const Result<> log = co_await scrub_log(); !log) {
     if (log.error() != ErrorCode::corrupt) co_return std::unexpected(log.error());
     found.damage[Damage::Part::log] = log.error().message;
   }
-  const Result<Agreement> state = co_await scrub_state();
+  const Result<Agreement> state = co_await scrub_state(extent);
   if (!state && state.error() != ErrorCode::corrupt) co_return std::unexpected(state.error());
   if (!state) found.damage[Damage::Part::state] = state.error().message;
   found.agreement = state.value_or(Agreement::unknown);
@@ -145,7 +170,7 @@ Task<Result<>> Scrubber::scrub_log() {
   co_return Result<>{};
 }
 
-Task<Result<Agreement>> Scrubber::scrub_state() {
+Task<Result<Agreement>> Scrubber::scrub_state(Extent extent) {
   const std::string path = ground_.state_path();
   if (!member_.housekeeper.is_paused()) CO_TRY(co_await check_exists(ground_.world, path));
   const std::size_t rewritten = CO_TRY(co_await member_.pages.check(
@@ -155,6 +180,7 @@ Task<Result<Agreement>> Scrubber::scrub_state() {
             .detail = std::format("{} had {} damaged page(s), which were rewritten from memory",
                                   path, rewritten)});
   }
+  if (extent == Extent::own_files) co_return Agreement::unknown;
   const std::weak_ptr<sqlite::ScratchWal> compared = ground_.store->db().scratch();
   const Agreement agreement = CO_TRY(co_await member_.comparison.with_majority());
   if (compared.expired() || member_.housekeeper.is_paused())

@@ -1,8 +1,8 @@
 #pragma once
 // Looks for damage while the member runs. It slowly reads both databases from the disk, compares
-// the state with the other members', and keeps the MemberRecord current. It writes nothing while
-// all is well. Most repairs need a restart. It asks for one only when it has all that the repair
-// needs: until then the member serves on.
+// the state with the other members', and keeps the MemberRecord current. Most repairs need a
+// restart. It asks for one only when it has all that the repair needs: until then the member serves
+// on.
 //
 // Lives on the loop thread.
 
@@ -19,7 +19,7 @@ class Scrubber {
     Consensus& consensus;
     const HistoryGuard& history;
     const peer::Transport& transport;
-    const Housekeeper& housekeeper;
+    Housekeeper& housekeeper;
     StatePages& pages;
     Comparison& comparison;
   };
@@ -37,6 +37,7 @@ class Scrubber {
   Observers& restart_observers() { return restart_observers_; }
 
  private:
+  enum class Extent { own_files, with_comparison };
   struct Findings {
     std::map<Damage::Part, std::string> damage = {};
     Agreement agreement = Agreement::unknown;
@@ -49,10 +50,11 @@ class Scrubber {
 
   Task<void> run();
   Task<Result<>> wait(Duration pause);
-  Task<Result<Findings>> scrub_and_confirm();
-  Task<Result<Findings>> scrub_once();
+  Task<Result<Findings>> scrub(Duration* waited);
+  Task<Result<Findings>> scrub_and_confirm(Extent extent);
+  Task<Result<Findings>> scrub_once(Extent extent);
   Task<Result<>> scrub_log();
-  Task<Result<Agreement>> scrub_state();
+  Task<Result<Agreement>> scrub_state(Extent extent);
   Task<void> write_record();
   Task<void> act_on(Findings findings);
   Task<std::optional<Obstacle>> prepare_repair(bool of_log, bool of_state, bool is_outvoted);
@@ -64,7 +66,8 @@ class Scrubber {
   Ground& ground_;
   Dependencies member_;
   PeerTls tls_;
-  async::Signal damaged_read_;
+  async::Signal wakeup_;
+  bool has_damaged_read_ = false;  // since the last scrub began
   std::pair<std::uint64_t, std::uint64_t>
       recorded_;                                  // the applied term, and the index of the members
   std::map<Damage::Part, std::string> reported_;  // and not healed

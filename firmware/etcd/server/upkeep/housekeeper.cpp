@@ -118,8 +118,16 @@ void Housekeeper::flush() {
   flushing_ = true;
   checkpointed_at_ = world_.clock.now();  // one that fails is not repeated at once
   vacuum_bytes_left_ = std::min(store_.db().free_bytes(), free_bytes_kept);
-  vacuum_waiters_.emplace_back([this] { discard_wal(); });
+  vacuum_waiters_.emplace_back([this] {
+    discard_wal();
+    flush_observers_.notify();
+  });
   vacuum_soon({});
+}
+
+void Housekeeper::flush_unless_recent() {
+  if (stopped_ || paused_ || !has_unflushed_writes()) return;
+  if (world_.clock.now() - checkpointed_at_ >= options_.state_flush_interval / 8) flush();
 }
 
 /// The kernel has not written the WAL yet, and never does if it is truncated now.

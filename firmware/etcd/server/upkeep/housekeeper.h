@@ -18,6 +18,7 @@
 
 #include "firmware/etcd/mvcc/store.h"
 #include "firmware/etcd/options.h"
+#include "firmware/etcd/server/consensus/observers.h"
 #include "firmware/etcd/server/consensus/replica.h"
 #include "platform/base/metrics.h"
 #include "platform/os/board.h"
@@ -56,6 +57,12 @@ class Housekeeper {
   void commit();
   /// Set when all that is applied now is part of the file.
   async::Oneshot<void> committed();
+  bool has_unflushed_writes() const;
+  /// After a commit that was not due. The WAL is then discarded before the kernel writes it, and
+  /// the next regular flush comes later.
+  void flush_unless_recent();
+  /// They are told of the end of each flush.
+  Observers& flush_observers() { return flush_observers_; }
   bool no_space() const { return no_space_; }
   /// Of the file system that holds data_dir; nullopt until it was looked at.
   std::optional<std::uint64_t> disk_free_bytes() const { return disk_free_bytes_; }
@@ -83,7 +90,6 @@ class Housekeeper {
   void commit_for_waiters();
   /// Commits if much has changed in this interval.
   void commit_if_busy();
-  bool has_unflushed_writes() const;
   void end_interval();
   /// Makes the open transaction durable, with as few writes as possible.
   void flush();
@@ -126,6 +132,7 @@ class Housekeeper {
   std::vector<std::function<void()>> compaction_waiters_;
   std::vector<std::function<void()>> vacuum_waiters_;  // until the slices are done
   std::vector<std::function<void()>> rest_waiters_;    // until the file is cut
+  Observers flush_observers_;
   std::int64_t vacuum_bytes_left_ = 0;
   /// Where in the log each further mebibyte of entries began.
   std::deque<std::uint64_t> log_marks_;

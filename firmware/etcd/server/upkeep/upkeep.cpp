@@ -61,11 +61,13 @@ Task<grpc::Reply<KeySpaceHash>> Upkeep::hash_rows(Revision revision) {
     // A read error inside a transaction would undo that, and so end the process.
     if (!ground_.stopping && is_writing()) std::ignore = co_await housekeeper_.committed();
     if (ground_.stopping) co_return reject(outcome::stopped);
-    if (!is_writing() && CO_TRY(hasher.step(hash_rows_per_slice))) co_return hasher.value();
+    if (!is_writing() && CO_TRY(hasher.step(hash_rows_per_slice))) break;
     if (auto slept = co_await async::sleep_for(ground_.world.clock, hash_pause); !slept) {
       co_return std::unexpected(grpc::Status::from_error(slept.error()));
     }
   }
+  housekeeper_.flush_unless_recent();
+  co_return hasher.value();
 }
 
 Task<grpc::Reply<HashKVResponse>> Upkeep::hash_kv(HashKVRequest request) {
