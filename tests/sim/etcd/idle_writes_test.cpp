@@ -336,14 +336,17 @@ TEST_F(HomeLabWritesTest, the_scrubs_of_all_members_share_the_regular_flush) {
   expect_all_kept_after_a_power_cut();
 }
 
-TEST_F(IdleWritesTest, a_hash_brings_the_flush_forward) {
-  for (int round = 0; round < 3; ++round) churn_and_compact();
-  ASSERT_TRUE(cluster_.wait(cluster_.member(follower_).hash_kv({})));
-  cluster_.run_for(seconds(1));
-  EXPECT_EQ(file("state.db-scratch").size(), 0U) << "or the kernel writes it, too";
+TEST_F(HomeLabWritesTest, a_hash_brings_the_flush_forward) {
+  for (const minutes time : {minutes(5), minutes(20)}) {  // the second commit begins a checkpoint
+    written_while_idle(time);
+    const Bytes before = file("state.db");
+    ASSERT_TRUE(cluster_.wait(cluster_.member(follower_).hash_kv({})));
+    cluster_.run_for(seconds(1));
+    EXPECT_FALSE(file("state.db") == before);
+    EXPECT_EQ(file("state.db-scratch").size(), 0U) << "or the kernel writes it, too";
+  }
   const Bytes state = file("state.db");
-  EXPECT_TRUE(state.contains("lease-9"));
-  for (int round = 0; round < 5; ++round) churn_and_compact();
+  written_while_idle(minutes(25));
   EXPECT_TRUE(file("state.db") == state) << "the regular flush comes later";
   expect_all_kept_after_a_power_cut();
 }

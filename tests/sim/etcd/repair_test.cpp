@@ -327,7 +327,13 @@ TEST_F(RepairTest, only_the_comparison_waits_for_the_flush) {
   restart(2);
 
   write(1);
-  flip(2, "raft.db-wal", value_of(written));
+  ASSERT_TRUE(file(2, "repair.confirm-copy"));
+  cluster->run_for(std::chrono::minutes(31));
+  EXPECT_FALSE(file(2, "repair.confirm-copy")) << "a copy has no vote, so it does not wait";
+  restart(2);
+
+  write(5);
+  flip(2, "raft.db-wal", value_of(written - 3));
   cluster->run_for(std::chrono::minutes(28));
   ASSERT_TRUE(asks_for_restart(2));
   EXPECT_EQ(last_report().part, Damage::Part::log);
@@ -340,7 +346,7 @@ TEST_F(RepairTest, damage_that_a_hash_finds_ends_the_wait_for_the_flush) {
   restart(2);
   write(1);
   cluster->run_for(std::chrono::minutes(31));
-  flip(2, "state.db", "middle", 0, true);
+  flip(2, "state.db", "middle");
   EXPECT_FALSE(cluster->wait(cluster->member(2).hash_kv({})));
   ASSERT_TRUE(asks_for_restart(2));
   restart(2);

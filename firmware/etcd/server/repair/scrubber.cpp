@@ -109,16 +109,18 @@ Task<Result<>> Scrubber::wait(Duration pause) {
 }
 
 /// A comparison makes every member write its state. So it waits for the regular flush, unless there
-/// is a sign of damage. The files do not wait, because all members flush at the same time.
+/// is a sign of damage. The files are read before and after that wait: all members flush at the
+/// same time, but should not restart together.
 Task<Result<Scrubber::Findings>> Scrubber::scrub(Duration* waited) {
   const Duration wait_max = ground_.options.state_flush_interval;
   const auto may_wait = [&] {
     return wait_max < ground_.options.healing.scrub_interval && !has_damaged_read_ &&
            reported_.empty() && member_.housekeeper.has_unflushed_writes();
   };
-  if (may_wait()) {
-    const Findings found = CO_TRY(co_await scrub_and_confirm(Extent::own_files));
-    if (found.damage.empty() && may_wait()) {
+  if (may_wait() && !co_await member_.comparison.is_copy()) {
+    Findings found = CO_TRY(co_await scrub_and_confirm(Extent::own_files));
+    if (!found.damage.empty()) co_return found;
+    if (may_wait()) {
       const MonotonicTime since = ground_.world.clock.now();
       const auto observer = member_.housekeeper.flush_observers().add([this] { wakeup_.notify(); });
       CO_TRY(co_await wait(wait_max));

@@ -67,7 +67,7 @@ class Scrubber {
   Dependencies member_;
   PeerTls tls_;
   async::Signal wakeup_;
-  bool has_damaged_read_ = false;  // since the last scrub began
+  bool has_damaged_read_ = false;  // since the last pass with a comparison began
   std::pair<std::uint64_t, std::uint64_t>
       recorded_;                                  // the applied term, and the index of the members
   std::map<Damage::Part, std::string> reported_;  // and not healed

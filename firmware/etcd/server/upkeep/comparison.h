@@ -25,9 +25,10 @@ class Comparison {
   Task<Result<Agreement>> with_majority();
   /// This member's hash, as another one gets it.
   Task<grpc::Reply<PeerHash>> own_hash(Revision revision);
+  /// Whether the state came from another member, and no comparison has confirmed it yet.
+  Task<bool> is_copy();
 
  private:
-  Task<bool> is_copy();
   Task<grpc::Reply<Bytes>> answer(Bytes request);
   Task<void> ask(MemberId peer, Revision revision, std::vector<PeerHash>* answers);
   Task<std::vector<PeerHash>> ask_all(Revision revision);

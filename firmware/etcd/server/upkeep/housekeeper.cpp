@@ -112,7 +112,7 @@ void Housekeeper::end_interval() {
 
 /// SQLite would write the pages that compaction has freed, unless they are cut off first.
 void Housekeeper::flush() {
-  if (vacuum_timer_ || flushing_) return;
+  if (stopped_ || paused_ || vacuum_timer_ || flushing_) return;
   const bool is_disk_full = no_space_ && disk_free_bytes_ < 3 * options_.state_dirty_bytes_max;
   if (is_disk_full && store_.db().cache_bytes() < options_.state_dirty_bytes_max) return;
   flushing_ = true;
@@ -125,9 +125,9 @@ void Housekeeper::flush() {
   vacuum_soon({});
 }
 
-void Housekeeper::flush_unless_recent() {
-  if (stopped_ || paused_ || !has_unflushed_writes()) return;
-  if (world_.clock.now() - checkpointed_at_ >= options_.state_flush_interval / 8) flush();
+bool Housekeeper::is_worth_flushing() const {
+  return has_unflushed_writes() &&
+         world_.clock.now() - checkpointed_at_ >= options_.state_flush_interval / 8;
 }
 
 /// The kernel has not written the WAL yet, and never does if it is truncated now.

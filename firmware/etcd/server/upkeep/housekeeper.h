@@ -58,9 +58,10 @@ class Housekeeper {
   /// Set when all that is applied now is part of the file.
   async::Oneshot<void> committed();
   bool has_unflushed_writes() const;
-  /// After a commit that was not due. The WAL is then discarded before the kernel writes it, and
-  /// the next regular flush comes later.
-  void flush_unless_recent();
+  /// Whether the unflushed writes of some minutes have gathered.
+  bool is_worth_flushing() const;
+  /// Makes the open transaction durable, with as few writes as possible.
+  void flush();
   /// They are told of the end of each flush.
   Observers& flush_observers() { return flush_observers_; }
   bool no_space() const { return no_space_; }
@@ -91,8 +92,6 @@ class Housekeeper {
   /// Commits if much has changed in this interval.
   void commit_if_busy();
   void end_interval();
-  /// Makes the open transaction durable, with as few writes as possible.
-  void flush();
   void discard_wal();
   void preallocate_wal();
   void compact();

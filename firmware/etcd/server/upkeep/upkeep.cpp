@@ -56,6 +56,7 @@ Task<grpc::Reply<KeySpaceHash>> Upkeep::hash(Revision revision) {
 
 Task<grpc::Reply<KeySpaceHash>> Upkeep::hash_rows(Revision revision) {
   auto hasher = CO_TRY(KeySpaceHasher::begin(ground_.store->space(), revision));
+  const bool flushes = housekeeper_.is_worth_flushing();
   const auto is_writing = [this] { return ground_.store->db().in_transaction(); };
   for (;;) {
     // A read error inside a transaction would undo that, and so end the process.
@@ -66,7 +67,8 @@ Task<grpc::Reply<KeySpaceHash>> Upkeep::hash_rows(Revision revision) {
       co_return std::unexpected(grpc::Status::from_error(slept.error()));
     }
   }
-  housekeeper_.flush_unless_recent();
+  // The WAL is discarded before the kernel writes it, and the regular flush comes later.
+  if (flushes) housekeeper_.flush();
   co_return hasher.value();
 }
 
