@@ -5,7 +5,7 @@
 
 CHECKOUT is the repository kubernetes/kubernetes at the release's tag. Only facts are taken over: names, types, protobuf
 numbers and the tags that carry meaning; no descriptions. The exit code is 1 while a decision is missing.
-docs/project/kubernetes-release.md has the steps, and firmware/kube/schema/README.md the format.
+tools/schema/README.md has the steps, and firmware/kube/schema/README.md the format.
 """
 
 import argparse
