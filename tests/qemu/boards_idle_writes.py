@@ -16,7 +16,7 @@ CLUSTER, ON_REQUEST = False, True
 IDLE_SECONDS = 60 * int(os.environ.get("TRIPOD_IDLE_MINUTES", "30"))
 TEST_SECONDS_MAX = 1500 + IDLE_SECONDS
 OPTIONS = Options(boards=("qemu-q35",) * 3, memory_mib=512, firmware=True)
-DAILY_BYTES_MAX = 0.55e9  # a fifth above the figure in docs/reference/performance.md
+DAILY_BYTES_MAX = 0.55e9  # 1.5 times the figure in docs/reference/performance.md
 
 
 def disk_of(lab, number):
