@@ -70,10 +70,12 @@ class Laptop(threading.Thread):
     def report(self, moment):
         requests = self.since(moment)
         answers = sorted(ended for _, ended, answered in requests if answered)
+        if not answers:
+            return f"none of {len(requests)} requests was answered"
         gap = max(later - earlier for earlier, later in itertools.pairwise([moment, *answers]))
         failed = [began - moment for began, _, answered in requests if not answered]
         return f"longest gap {gap:.1f} s; {len(failed)} of {len(requests)} requests failed" + (
-            f", the last was sent {failed[-1]:.1f} s after the cut" if failed else "")
+            f", the last was sent after {failed[-1]:.1f} s" if failed else "")
 
 
 def service(name, app, port, **spec):
@@ -120,7 +122,12 @@ def lose_each_board(t, laptops, apps=("db", "app")):
 
     def wait_steady(what):
         moment = time.monotonic()
-        t.eventually(f"every request is answered {what}", lambda: all(each.steady(moment) for each in laptops.values()), READY_SECONDS, 1)
+
+        def all_steady():
+            unsteady = [f"{name}: {each.report(moment)}" for name, each in laptops.items() if not each.steady(moment)]
+            assert not unsteady, "; ".join(unsteady)
+            return True
+        t.eventually(f"every request is answered {what}", all_steady, READY_SECONDS, 1)
     wait_steady("by all boards")
     for board in t.cluster.boards:
         before = {app: pod_steps.run_of(pod_steps.ready_pods(t, app)[board.name]) for app in apps}

@@ -37,6 +37,9 @@ PHASE = re.compile(r"tripod: phase (\S+) ([0-9.]+)")
 # Emulated processors that boards share take seconds for a handshake: etcd's advice is a longer heartbeat then.
 PATIENT = {("etcd", "heartbeat-interval"): "500", ("etcd", "election-timeout"): "5000",
            ("balancer", "health-check-timeout"): "5s", ("balancer", "health-check-interval"): "5s"}
+# Kernel arguments by the board's architecture. An emulated processor does not speculate, and page-table isolation makes QEMU flush its
+# TLB twice for each system call. ARM boards keep it, because `boards_idle` counts the instructions of a real board's kernel.
+EMULATOR_ARGUMENTS = {"amd64": "mitigations=off"}
 # The default time server is a place on the segment, where a test may put a mock.
 LOCAL_NAMES = {("board", "hosts"): f"time.cloudflare.com={SEGMENT}9"}
 
@@ -165,10 +168,11 @@ class EmulatedBoard(Member):
             self.console.unlink(missing_ok=True)
             self.command = qemu_command(self.row, disk, network, size, [*extra, "-bios", self.row.text("qemu", "firmware")])
             return super().start()
+        arguments = f"{EMULATOR_ARGUMENTS.get(self.row.text('board', 'arch'), '')} {options.kernel_arguments}".strip()
         self.plan_file.write_text(json.dumps({
             "disk": str(self.disk_file), "boot": str(self.boot), "console": str(self.console),
             "events": str(self.monitor.with_suffix(".events")), "kernel": self.row.text("kernel", "file"),
-            "device_tree": self.row.sections["qemu"].get("device-tree"), "arguments": options.kernel_arguments,
+            "device_tree": self.row.sections["qemu"].get("device-tree"), "arguments": arguments,
             "again": "inside" if options.reboots else "firmware" if options.firmware else "never",
             "command": qemu_command(self.row, disk, network, size, extra)}))
         self.command = [sys.executable, str(HERE / "board_firmware.py"), str(self.plan_file), self.marker]
