@@ -1,5 +1,5 @@
 """What idle arm64 boards with three nodes and the shared address cost, counted in instructions by the emulator over
-TRIPOD_IDLE_MINUTES=2. A count does not depend on how fast or busy the host is, and includes the board's kernel."""
+TRIPOD_IDLE_MINUTES=2. A count includes the board's kernel. On a busy host it is too low, because the boards' clocks fall behind."""
 
 import os
 import re
@@ -21,10 +21,14 @@ def series(text, name):
     return float(re.search(rf"(?m)^{name} (\S+)$", text)[1])
 
 
-def roles(text):
-    found = {"leads etcd": "etcd_server_is_leader 1", "holds the address": "tripod_balancer_virtual_ip_held 1",
-             "runs the controllers": 'leader_election_master_status{name="kube-controller-manager"} 1'}
-    return ", ".join(role for role, line in found.items() if line in text.splitlines()) or "follows"
+def roles(t, board, text):
+    lines = {"leads etcd": "etcd_server_is_leader 1", "holds the address": "tripod_balancer_virtual_ip_held 1"}
+    found = [role for role, line in lines.items() if line in text.splitlines()]
+    for role, lease in {"runs the controllers": "kube-controller-manager", "schedules": "kube-scheduler"}.items():
+        holder = t.kubectl("get", "lease", "-n", "kube-system", lease, "-o", "jsonpath={.spec.holderIdentity}").out
+        if holder.startswith(f"{board.name}_"):
+            found.append(role)
+    return ", ".join(found) or "follows"
 
 
 def test_an_idle_board_stays_within_its_instructions(t):
@@ -46,7 +50,7 @@ def test_an_idle_board_stays_within_its_instructions(t):
         if series(one, "etcd_server_leader_changes_seen_total") != series(two, "etcd_server_leader_changes_seen_total"):
             raise Failure("there was an election: the boards were not idle")
         server = (series(two, "process_cpu_seconds_total") - series(one, "process_cpu_seconds_total")) * 1e9 / 2**SHIFT / seconds
-        print(f"         {board.name} ({roles(two)}): {rate / 1e6:.2f} million instructions a second, the server with one scrape "
+        print(f"         {board.name} ({roles(t, board, two)}): {rate / 1e6:.2f} million instructions a second, the server with one scrape "
               f"{server / 1e6:.2f}; {series(two, 'process_resident_memory_bytes') / 2**20:.1f} MiB resident")
     if max(rates) > INSTRUCTIONS_MAX:
         raise Failure(f"over {INSTRUCTIONS_MAX / 1e6} million instructions a second")
