@@ -152,6 +152,8 @@ class EmulatedBoard(Member):
             disk = ["-drive", f"if=sd,format=raw,file=nbd:unix:{self.disk_socket}"]
         elif self.disk_device.startswith("usb-"):
             disk = ["-device", "qemu-xhci", *disk]
+        elif self.disk_device.startswith("nvme"):  # QEMU's ignores FUA, so a power cut would lose committed journal entries
+            disk[-1] += ",write-cache=off"
         network = ["-netdev", f"stream,id=net,server=off,addr.type=unix,addr.path={self.cluster.plug(self.number)}",
                    "-device", f"{self.row.text('qemu', 'network-device')},netdev=net,mac=52:54:00:77:00:{self.number:02x}"]
         options = self.cluster.options
